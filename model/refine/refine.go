@@ -65,12 +65,22 @@ func args(seat core.Seat, now core.Instant, e *core.Event) spec.Args {
 	return a
 }
 
-// Ballot translates a ballot: members are numbered by their seats, from 1 on.
+// Ballot translates a ballot: the founders are numbered by their seats, from 1 on.
 func Ballot(b core.Ballot) spec.Ballot {
 	if b.IsZero() {
 		return 0
 	}
 	return spec.MakeBallot(b.Round, int(b.Member)-1)
+}
+
+// Changed tells the spec of a change of voters that is chosen at an instance and in force from
+// another one on: ids are by seat, and 0 where there is no vote.
+func Changed(s *spec.State, at, from core.Instance, ids []core.MemberID) {
+	c := spec.Configuration{At: spec.Inst(at), From: spec.Inst(from), Members: make([]int, len(ids))}
+	for seat, id := range ids {
+		c.Members[seat] = int(id)
+	}
+	s.Changed(c)
 }
 
 // value is a digest that is never that of nothing.

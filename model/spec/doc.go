@@ -16,5 +16,5 @@
 // same table, marked so.
 //
 // Reading order: state.go, table.go, then a file per group of actions: disk.go,
-// phase1.go, phase2.go, recovery.go, lease.go, handover.go; invariant.go; graph.go.
+// phase1.go, phase2.go, recovery.go, lease.go, handover.go, switch.go; invariant.go; graph.go.
 package spec

@@ -4,7 +4,7 @@ package spec
 // its ballot for good, and only then says Release.
 
 var handOverGuards = []guard{
-	{name: "own", holds: isOwner},
+	{name: "own", holds: func(s *State, a *Args) bool { return s.started(a.N, a.B) }},
 	{name: "elected", holds: elected},
 	{name: "left", holds: func(s *State, a *Args) bool { return s.nodes[a.N].ph == Follower }},
 	{name: "nothing-open", holds: func(s *State, a *Args) bool {
@@ -37,7 +37,7 @@ var dropGuards = []guard{
 	{name: "left", holds: func(s *State, a *Args) bool { return s.nodes[a.N].ph != Master }},
 	{name: "own", holds: func(s *State, a *Args) bool {
 		n := &s.nodes[a.N]
-		return n.grant == 0 || n.grant.Owner() == a.N
+		return n.grant == 0 || s.started(a.N, n.grant)
 	}},
 }
 

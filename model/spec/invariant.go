@@ -15,7 +15,7 @@ var invariants = []struct {
 	{"LinearRead", linearRead},
 	{"AckedChosen", ackedChosen},
 	{"InEveryZone", inEveryZone},
-	{"MajorityAgreement", func(s *State) bool { return s.agreement(s.majority) }},
+	{"MajorityAgreement", func(s *State) bool { return s.agreement(s.cfg.Voters.majority) }},
 }
 
 // Broken names an invariant that the state of a bounded model breaks; "" if none.

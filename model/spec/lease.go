@@ -121,6 +121,7 @@ var grantGuards = []guard{
 	{name: "once", holds: func(s *State, a *Args) bool { return !s.acked(a.B, a.R).Has(a.N) }, only: inModels},
 	{name: "released", holds: func(s *State, a *Args) bool { return a.B > s.nodes[a.N].released }, only: inRuns},
 	{name: "voter", holds: mayVote, only: inRuns},
+	{name: "epoch", holds: sameEpoch, only: inRuns},
 }
 
 func grantEffect(s *State, a *Args) { s.grants(a, a.B, a.R) }
@@ -147,7 +148,7 @@ var holdGuards = []guard{
 		if s.cfg.Runs {
 			r = a.R
 		}
-		return s.majority(s.acked(n.mb, r))
+		return s.voters(a.N).majority(s.acked(n.mb, r))
 	}},
 }
 
@@ -191,6 +192,7 @@ var readGuards = []guard{
 	{name: "barrier", holds: func(s *State, a *Args) bool { return s.nodes[a.N].com >= s.nodes[a.N].bar }},
 	{name: "news", holds: func(s *State, a *Args) bool { return s.nodes[a.N].com > s.seen }, only: inModels},
 	{name: "linear", holds: func(s *State, a *Args) bool { return s.nodes[a.N].com >= s.seen }, only: inRuns},
+	{name: "switched", holds: switched, only: inRuns},
 }
 
 func readEffect(s *State, a *Args) { s.seen = s.nodes[a.N].com }

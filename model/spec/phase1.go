@@ -8,11 +8,11 @@ func mayPromise(s *State, a *Args) bool {
 	return n.rem == 0 || n.grant != 0 && n.grant.Owner() == a.B.Owner()
 }
 
-func mayVote(s *State, a *Args) bool { return !s.nodes[a.N].mute }
+func mayVote(s *State, a *Args) bool { return !s.nodes[a.N].mute && s.voters(a.N).Has(a.N) }
 
 func higher(s *State, a *Args) bool   { return a.B > s.nodes[a.N].pro }
-func isOwner(s *State, a *Args) bool  { return a.B.Owner() == a.N }
-func notOwner(s *State, a *Args) bool { return a.B.Owner() != a.N }
+func isOwner(s *State, a *Args) bool  { return s.owns(a.N, a.B, s.nodes[a.N].epoch) }
+func notOwner(s *State, a *Args) bool { return !isOwner(s, a) }
 func leads(s *State, a *Args) bool    { return s.nodes[a.N].ph == Master }
 
 // leadsIn: a run's event names the ballot that the node leads in.
@@ -40,6 +40,7 @@ var startGuards = []guard{
 	{name: "free", holds: mayPromise},
 	{name: "voter", holds: mayVote, only: inRuns},
 	{name: "written", holds: written, only: inRuns},
+	{name: "switched", holds: switched, only: inRuns},
 }
 
 func startEffect(s *State, a *Args) {
@@ -50,6 +51,9 @@ func startEffect(s *State, a *Args) {
 	s.reply(a, reply{kind: replyPrepare, b: a.B, i: com})
 	s.reply(a, reply{kind: replyPromise, b: a.B, i: com, log: s.suffix(a.N, com)})
 	n.ph, n.mb = Candidate, a.B
+	if s.cfg.Runs {
+		s.tenure(a.B).epoch = n.epoch
+	}
 }
 
 func allStarts(s *State, try func(Args)) {
@@ -75,6 +79,8 @@ var promiseGuards = []guard{
 	{name: "free", holds: mayPromise},
 	{name: "voter", holds: mayVote, only: inRuns},
 	{name: "written", holds: func(s *State, a *Args) bool { return written(s, a) || repeated(s, a) }, only: inRuns},
+	{name: "epoch", holds: sameEpoch, only: inRuns},
+	{name: "switched", holds: switched, only: inRuns},
 }
 
 // repeated: in a run a Prepare comes again, and is answered again. A crash may have
@@ -131,7 +137,7 @@ func (s *State) promised(n int, q Set) (from []promise, who Set) {
 var masterGuards = []guard{
 	{name: "candidate", holds: func(s *State, a *Args) bool { return s.nodes[a.N].ph == Candidate }},
 	{name: "ballot", holds: leadsIn, only: inRuns},
-	{name: "quorum", holds: func(s *State, a *Args) bool { return a.Q&^s.cfg.Voters == 0 && s.majority(a.Q) }},
+	{name: "quorum", holds: func(s *State, a *Args) bool { return a.Q&^s.voters(a.N) == 0 && s.voters(a.N).majority(a.Q) }},
 	{name: "promised", holds: func(s *State, a *Args) bool {
 		_, who := s.promised(a.N, a.Q)
 		return who == a.Q
@@ -145,6 +151,7 @@ var masterGuards = []guard{
 		}
 		return true
 	}},
+	{name: "switched", holds: switched, only: inRuns},
 }
 
 // again returns what a quorum's promises make the new master propose again, from the

@@ -9,13 +9,14 @@ var proposeGuards = []guard{
 	{name: "master", holds: leads},
 	{name: "ballot", holds: leadsIn, only: inRuns},
 	{name: "bound", holds: func(s *State, a *Args) bool { return s.next(a.N) <= s.cfg.MaxInst }, only: inModels},
-	{name: "window", holds: func(s *State, a *Args) bool { return s.next(a.N) <= s.nodes[a.N].com+s.cfg.Window }},
+	{name: "window", holds: func(s *State, a *Args) bool { return s.next(a.N) <= s.nodes[a.N].com+s.cfg.Window || fills(s, a) }},
 	{name: "next", holds: func(s *State, a *Args) bool { return s.next(a.N) == a.I }, only: inRuns},
 	{name: "again", holds: func(s *State, a *Args) bool {
 		n := &s.nodes[a.N]
 		return len(n.due) == 0 || n.due[0] == a.V
 	}, only: inRuns},
 	{name: "written", holds: written, only: inRuns},
+	{name: "boundary", holds: func(s *State, a *Args) bool { return s.epochOf(a.I) == s.nodes[a.N].epoch }, only: inRuns},
 }
 
 func proposeEffect(s *State, a *Args) {
@@ -67,6 +68,7 @@ var acceptGuards = []guard{
 	}},
 	{name: "voter", holds: mayVote, only: inRuns},
 	{name: "written", holds: written, only: inRuns},
+	{name: "epoch", holds: sameEpoch, only: inRuns},
 }
 
 func acceptEffect(s *State, a *Args) {
@@ -99,7 +101,7 @@ var commitGuards = []guard{
 	}},
 	{name: "quorum", holds: func(s *State, a *Args) bool {
 		n := &s.nodes[a.N]
-		return s.accepts(s.voted(n.mb, n.com+1))
+		return s.chooses(s.voters(a.N), s.voted(n.mb, n.com+1))
 	}},
 	{name: "agrees", holds: func(s *State, a *Args) bool {
 		n := &s.nodes[a.N]

@@ -100,7 +100,36 @@ func chosen(i Inst) func(*script) {
 	}
 }
 
+// atBoundary: node n knows all before a boundary as chosen, behind which node 2 is member 4.
+func atBoundary(n int) func(*script) {
+	return func(x *script) {
+		x.s.Changed(Configuration{At: 1, From: 3, Members: []int{1, 2, 4}})
+		x.s.moveTo(&x.s.nodes[n], 2)
+	}
+}
+
+// behindBoundary: it has entered that configuration as well.
+func behindBoundary(n int) func(*script) {
+	return func(x *script) {
+		atBoundary(n)(x)
+		x.do(Switch, Args{N: n, I: 3})
+	}
+}
+
+func (x *script) holds() *script { return x.leased().do(LeaseHold, Args{N: 0, B: first, R: 1}) }
+
 var refusals = []refusal{
+	{StartElection, "switched", plain((*script).sync, Args{N: 0, B: first}, atBoundary(0))},
+	{StartElection, "owner", plain((*script).sync, Args{N: 2, B: lofty}, behindBoundary(2))},
+	{Promise, "epoch", plain((*script).stands, Args{N: 2, B: first}, behindBoundary(2))},
+	{Promise, "switched", plain((*script).stands, Args{N: 2, B: first}, atBoundary(2))},
+	{BecomeMaster, "switched", plain((*script).stands, Args{N: 0, B: first, Q: 0b011}, atBoundary(0))},
+	{Propose, "boundary", plain((*script).leads, Args{N: 0, B: first, I: 3, V: 7}, atBoundary(0))},
+	{Accept, "epoch", plain((*script).proposes, Args{N: 1, B: first, I: 1, V: 7}, func(x *script) { x.s.nodes[1].epoch = 3 })},
+	{LeaseGrant, "epoch", plain((*script).leased, Args{N: 1, B: first, R: 1}, behindBoundary(1))},
+	{Read, "switched", plain((*script).holds, Args{N: 0}, atBoundary(0))},
+	{Switch, "left", plain((*script).leads, Args{N: 0, I: 3}, atBoundary(0))},
+	{Switch, "reached", plain((*script).leads, Args{N: 1, I: 3}, atBoundary(0))},
 	{StartElection, "voter", plain((*script).sync, Args{N: 0, B: first}, mute(0))},
 	{StartElection, "written", plain((*script).sync, Args{N: 0, B: first}, late)},
 	{Promise, "prepared", plain((*script).sync, Args{N: 1, B: first}, nil)},

@@ -62,7 +62,7 @@ var restartGuards = []guard{
 func restartEffect(s *State, a *Args) {
 	old := &s.nodes[a.N]
 	n := node{pro: a.Pro, dpro: a.Pro, longest: a.Period, dlongest: a.Period, com: a.I,
-		snap: min(old.snap, a.I), reach: max(old.reach, a.I), mute: old.mute}
+		snap: min(old.snap, a.I), reach: max(old.reach, a.I), mute: old.mute, epoch: s.epochOf(a.I + 1)}
 	n.log = log{base: a.I, e: append([]Entry(nil), a.Restored...)}
 	n.dlog = n.log.clone()
 	if a.Period > 0 && a.Pro != 0 {
@@ -88,7 +88,13 @@ var followGuards = []guard{
 	{name: "elected", holds: elected},
 	{name: "higher", holds: higher},
 	{name: "written", holds: written},
-	{name: "voter", holds: mayVote},
+	{name: "voter", holds: keepsPromise},
+}
+
+// keepsPromise: a node keeps its promise at or above all that its log holds if it has a vote,
+// has had one, or is about to get one.
+func keepsPromise(s *State, a *Args) bool {
+	return mayVote(s, a) || s.nodes[a.N].pro != 0 || s.joins(a.N)
 }
 
 // written: what a node claims to write has a place in the log that no sync has reached.

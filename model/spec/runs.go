@@ -38,6 +38,7 @@ func (s *State) Clone() *State { return s.clone() }
 // CopyTo makes to the same state, reusing its memory.
 func (s *State) CopyTo(to *State) {
 	to.cfg, to.seen, to.ncr, to.nsn, to.off = s.cfg, s.seen, s.ncr, s.nsn, s.off
+	to.later = s.later
 	to.nodes = resize(to.nodes, len(s.nodes))
 	for k := range s.nodes {
 		n, m := &s.nodes[k], &to.nodes[k]

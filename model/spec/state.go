@@ -13,7 +13,8 @@ func MakeBallot(round uint64, owner int) Ballot {
 	return Ballot(round<<memberBits | uint64(owner+1))
 }
 
-// Owner is the one node that may use the ballot; -1 for ballot 0.
+// Owner is the one node that may use the ballot; -1 for ballot 0. Behind a change of
+// voters it is a member id less one, and the configuration says which node that is.
 func (b Ballot) Owner() int { return int(b&(1<<memberBits-1)) - 1 }
 
 // Inst numbers instances, from 1 on.
@@ -83,8 +84,9 @@ type Config struct {
 type State struct {
 	cfg     *Config
 	nodes   []node
-	slots   []slot   // by instance, from 1 on: slots[i-1]
-	tenures []tenure // what was sent in a ballot, in the order of first use
+	slots   []slot          // by instance, from 1 on: slots[i-1]
+	tenures []tenure        // what was sent in a ballot, in the order of first use
+	later   []Configuration // runs: behind each boundary, oldest first
 	seen    Inst
 	ncr     int
 	nsn     int
@@ -117,6 +119,7 @@ type node struct {
 	quiet       bool // the grant is what a restart found
 
 	// Runs only.
+	epoch    Inst // first instance of the configuration that it is in; 0: the founders'
 	reach    Inst // highest commit index ever
 	longest  int64
 	dlongest int64
@@ -149,6 +152,7 @@ type votes struct {
 // tenure is what was sent in one ballot, votes and proposals apart.
 type tenure struct {
 	b        Ballot
+	epoch    Inst   // runs: of its owner when it was started
 	prepares []Inst // p1a: the commit indexes
 	promises []promise
 	told     span // cmt
@@ -272,14 +276,14 @@ func (s *State) voted(b Ballot, i Inst) Set {
 	return 0
 }
 
-// majority is the quorum of elections and leases.
-func (s *State) majority(q Set) bool {
-	return 2*(q&s.cfg.Voters).len() > s.cfg.Voters.len()
-}
+// majority is the quorum of elections and leases among these voters.
+func (s Set) majority(q Set) bool { return 2*(q&s).len() > s.len() }
 
-// accepts is the quorum by which an instance is chosen.
-func (s *State) accepts(q Set) bool {
-	if !s.majority(q) {
+// accepts is the quorum by which the founders choose an instance.
+func (s *State) accepts(q Set) bool { return s.chooses(s.cfg.Voters, q) }
+
+func (s *State) chooses(voters, q Set) bool {
+	if !voters.majority(q) {
 		return false
 	}
 	for _, z := range s.cfg.Zones {

@@ -82,11 +82,12 @@ var (
 	Take     = &Action{Name: "Take", guards: takeGuards, effect: takeEffect}
 	Release  = &Action{Name: "Release", guards: releaseGuards, effect: releaseEffect}
 	Drop     = &Action{Name: "Drop", guards: dropGuards, effect: dropEffect}
+	Switch   = &Action{Name: "Switch", guards: switchGuards, effect: switchEffect}
 )
 
 var actions = number([]*Action{StartElection, Promise, BecomeMaster, Propose, Accept, Commit, LearnCommit, CatchUp,
 	Collapse, Sync, Crash, LeaseRequest, LeaseGrant, LeaseHold, Read, Tick,
-	Follow, StepDown, Install, Restart, Take, HandOver, Release, Drop})
+	Follow, StepDown, Install, Restart, Take, HandOver, Release, Drop, Switch})
 
 // number gives each guard its identity.
 func number(list []*Action) []*Action {

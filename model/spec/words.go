@@ -18,6 +18,8 @@ var against = map[string]string{ // looked up, never ranged over
 	"ballot":    "the ballot of its own is {own}",
 	"candidate": "it is a {phase}, no candidate",
 	"elected":   "nobody has become master in that ballot",
+	"epoch":     "that ballot belongs to another configuration than the one that it is in",
+	"switched":  "its commit index is {commit}: the configuration that it is in has ended",
 	"free":      "its grant to ballot {grant} has not ended",
 	"higher":    "it has promised ballot {promised} already",
 	"master":    "it is a {phase}, no master",
@@ -32,9 +34,10 @@ var against = map[string]string{ // looked up, never ranged over
 	"BecomeMaster.promised":  "not all of {quorum} have sent it a promise from a durable log",
 	"BecomeMaster.caught-up": "its commit index is {commit}, and one of {quorum} knows of more that is chosen",
 
-	"Propose.window": "its commit index is {commit}: that is further ahead than a master may propose",
-	"Propose.next":   "instance {next} is its next one",
-	"Propose.again":  "the promises that made it master hold another value there, which it must propose again",
+	"Propose.window":   "its commit index is {commit}: that is further ahead than a master may propose",
+	"Propose.boundary": "other voters decide that instance than those that elected it",
+	"Propose.next":     "instance {next} is its next one",
+	"Propose.again":    "the promises that made it master hold another value there, which it must propose again",
 
 	"Accept.proposed": "nobody has proposed that value there in that ballot",
 	"Accept.ballot":   "it has promised ballot {promised}",
@@ -74,6 +77,8 @@ var against = map[string]string{ // looked up, never ranged over
 	"HandOver.left":         "it has not left its ballot {own}",
 	"HandOver.nothing-open": "it has proposed something above its commit index {commit}",
 	"Release.told":          "the master of that ballot has not handed over",
+	"Switch.left":           "it has not left its ballot {own}",
+	"Switch.reached":        "by the chosen entries, that is not the configuration that decides instance {above}",
 	"Drop.left":             "it is still master",
 	"Drop.own":              "the grant is to ballot {grant}, of another node",
 }

@@ -14,6 +14,9 @@ import (
 //
 // What a node's disk lost beyond what the protocol survives is taken over as it is
 // found, and so is what a node finds that is no voter.
+//
+// The instances between two boundaries are judged as a cluster of their own, whose voters
+// are told by Changed.
 type Steps struct {
 	spec  *spec.State
 	Lost  bool // a step was refused: what follows is no run of the spec's
@@ -30,7 +33,18 @@ func NewSteps(o *config.Options) *Steps {
 	return &Steps{spec: spec.Init(&spec.Config{Nodes: o.Nodes, Voters: spec.Set(o.Voters()), Window: window, HoleFree: true, Runs: true})}
 }
 
-// Took judges a step of a node, which is a voter or not, at an instant of its clock.
+// Changed tells of the next change of voters that the disks hold as chosen: at an instance,
+// and in force from another one on. The ids are by seat, and 0 where there is no vote.
+func (s *Steps) Changed(at, from core.Instance, ids []core.MemberID) {
+	refine.Changed(s.spec, at, from, ids)
+}
+
+// Deciding returns the first instance of the configuration that a node is in, by the spec.
+func (s *Steps) Deciding(seat core.Seat) core.Instance {
+	return core.Instance(max(1, s.spec.Epoch(int(seat))))
+}
+
+// Took judges a step of a node, whose disk votes at Deciding or not, at an instant of its clock.
 func (s *Steps) Took(seat core.Seat, voter bool, now core.Instant, e *core.Event) *Violation {
 	if s.Lost {
 		return nil
