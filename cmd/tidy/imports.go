@@ -43,10 +43,11 @@ var ownRules = []ownRule{
 	{"sim/replay", []string{"core", "core/disk/simdisk", "core/replica", "sim", "sim/choice", "sim/cluster", "sim/config", "sim/oracle", "sim/simnet", "sim/workload"}, "it runs whole clusters, again and again, and never looks into one"},
 	{"sim/timeline", []string{"core", "core/frame", "kvstore/command", "model", "sim/cluster", "sim/config", "sim/oracle", "sim/simnet", "sim/workload", "sim/trace"}, "it listens to a run, and changes nothing"},
 	{"sim/scenario", []string{"core", "core/disk/simdisk", "core/replica", "core/tlog", "kvstore", "kvstore/command", "sim", "sim/choice", "sim/cluster", "sim/config", "sim/oracle", "sim/trace"}, "situations are told with what a test of the simulator has"},
+	{"realnet/address", nil, "clients read addresses, too"},
 	{"realnet/machine", []string{"core"}, "what a machine gives has nothing to do with what the node does with it"},
 	{"realnet/wire", []string{"core", "kvstore/command"}, "frames carry messages and commands, they do not act on them"},
-	{"realnet/client", []string{"kvstore/command", "realnet/wire"}, "a program that links the client links neither server nor store"},
-	{"realnet/ini", []string{"core"}, "the configuration is read before anything starts; limits come from core"},
+	{"realnet/client", []string{"kvstore/command", "realnet/address", "realnet/wire"}, "a program that links the client links neither server nor store"},
+	{"realnet/ini", []string{"core", "realnet/address"}, "the configuration is read before anything starts; limits come from core"},
 	{"realnet", []string{"core", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/tree", "kvstore/command"}, "host 2 runs production code, never the other host; it makes the cache of the store's pages"},
 	{"cmd", []string{"core", "kvstore", "model", "sim", "realnet"}, "commands put everything together"},
 }
@@ -83,7 +84,7 @@ var testModules = []string{
 
 // stdOnly lists folders whose production code imports no third-party module,
 // whatever a rule of a folder above says.
-var stdOnly = []string{"realnet/client", "realnet/wire", "realnet/ini", "kvstore/command"}
+var stdOnly = []string{"realnet/address", "realnet/client", "realnet/wire", "realnet/ini", "kvstore/command"}
 
 // below reports whether dir is root or lies below it.
 func below(dir, root string) bool { return dir == root || strings.HasPrefix(dir, root+"/") }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 )
 
 // Config is what a file says, as far as this server honours it. Paths are as in
@@ -86,6 +87,11 @@ func (n *Node) AdminHost() string {
 		return "127.0.0.1"
 	}
 	return n.AdminIP
+}
+
+// Address is where the section says that the node listens.
+func (n *Node) Address() address.Address {
+	return address.Address{IPs: n.IPs, ClientPort: n.ClientPort, MessagingPort: n.MessagingPort, AdminPort: n.AdminPort, AdminIP: n.AdminIP}
 }
 
 // StoreDir and StoreFile are where the node's tree lies: NODE.db in home, or of a

@@ -1,0 +1,34 @@
+package address
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+)
+
+func TestAnAddressReadsAsItWasWritten(t *testing.T) {
+	for text, want := range map[string]Address{
+		"":                         {},
+		"db-1.example messaging=1": {IPs: []string{"db-1.example"}, MessagingPort: 1},
+		"10.0.0.1,fe80::1%eth0 client=1 messaging=2 admin=3 admin_ip=::": {[]string{"10.0.0.1", "fe80::1%eth0"}, 1, 2, 3, "::"},
+	} {
+		if got, err := Parse(text); err != nil || !reflect.DeepEqual(got, want) || want.String() != text {
+			t.Errorf("%q: read %#v, %v; written %q", text, got, err, want)
+		}
+	}
+}
+
+func TestAFieldOfALaterBuildIsSkipped(t *testing.T) {
+	a, err := Parse("::1 tls=7 messaging=2")
+	if err != nil || !reflect.DeepEqual(a.Messaging(), []string{"[::1]:2"}) || a.Client() != nil {
+		t.Fatal(a, err)
+	}
+}
+
+func TestWhatIsNoAddressIsRefused(t *testing.T) {
+	for _, text := range []string{" ", "a,,b", "a\nb", "a client=65536", "a client=-1", "a admin", "a admin_ip=[x]", strings.Repeat("a", MaxBytes+1)} {
+		if a, err := Parse(text); err == nil || a.IPs != nil {
+			t.Errorf("%q: %v, %v", text, a, err)
+		}
+	}
+}
