@@ -12,9 +12,11 @@ type acceptor struct {
 	held []heldEntry
 	// parked are accepts beyond a gap: no vote, memory only, ascending.
 	parked []Entry
-	// While there is damage, and for good if promises are forgotten, it votes for nothing.
-	damage    damage
-	forgotten bool
+	// While there is damage it votes for nothing.
+	damage damage
+	// voidID is the highest member id whose promises this disk has forgotten: it votes only
+	// under a higher one.
+	voidID MemberID
 }
 
 // heldEntry is an accepted entry and the append that made it durable.
@@ -25,7 +27,7 @@ type heldEntry struct {
 }
 
 func (a *acceptor) restore(r Restored) {
-	a.promised, a.base, a.forgotten = r.Promised, r.Commit, r.Forgotten
+	a.promised, a.base = r.Promised, r.Commit
 	for _, e := range r.Entries {
 		if e.Instance != a.base+Instance(len(a.held))+1 {
 			assertf("restored instance %d behind %d entries above %d", e.Instance, len(a.held), a.base)
@@ -135,7 +137,7 @@ func (n *Node) refusal(b Ballot) Refusal {
 	switch {
 	case n.id.member == 0:
 		return RefusedNotVoter
-	case n.acc.forgotten:
+	case n.forgotten():
 		return RefusedForgotten
 	case n.acc.damage.any():
 		return RefusedDamaged

@@ -1,11 +1,13 @@
 package core
 
+import "cmp"
+
 // A disk may be replaced by an older image of itself: a virtual machine is rolled back,
 // a directory is restored from a backup. Every byte of it is in order, and yet promises
 // and votes are forgotten that others rely on. Nobody can notice that alone. So a
 // node that starts asks each other voter what it acknowledged to it, until that has answered.
-// If it holds less than one of them remembers, it votes for nothing from then on, and goes on
-// learning as a node without a vote.
+// If it holds less than one of them remembers, its member id is void: it goes on learning
+// without a vote until the master gives it a new one (admission.go).
 //
 // Late answers do no harm: what is durable never becomes less, so a node that has
 // forgotten nothing holds all that was ever acknowledged, whenever that was.
@@ -30,7 +32,7 @@ func (n *Node) remember(from Seat, b Ballot, through Instance) {
 // A node that has forgotten something already needn't know more.
 func (n *Node) askWhatWasAcknowledged() {
 	for _, seat := range n.id.others {
-		if !n.id.answered.Has(seat) && !n.acc.forgotten {
+		if !n.id.answered.Has(seat) && !n.forgotten() {
 			n.send(seat, &Probe{Life: n.cfg.Seed})
 			n.id.probeAt = n.now.Add(n.cfg.LeasePeriod / 2)
 		}
@@ -38,23 +40,36 @@ func (n *Node) askWhatWasAcknowledged() {
 }
 
 // onReminder is the answer. What a node lost is written down before it can be told
-// anything else: the next start may find nobody who remembers.
+// anything else: the next start may find nobody who remembers. The image may be older than the
+// member id in question, which this node would else take a second time as it catches up.
 func (n *Node) onReminder(from Seat, m *Identity) {
-	if n.id.member == 0 {
-		return
-	}
-	if m.Life == n.cfg.Seed {
+	if n.id.member != 0 && m.Life == n.cfg.Seed {
 		n.id.answered = n.id.answered.With(from)
+	}
+	id := cmp.Or(m.AckedBy, n.id.member)
+	if id < n.id.member || id <= n.acc.voidID {
+		return
 	}
 	// What damage took isn't forgotten: the log still tells how far it went, or that it can't.
 	d := &n.acc.damage
 	held := d.vague || m.Acked.Through <= max(n.acc.last(), d.reach)
-	if n.acc.forgotten || !n.acc.promised.Less(m.Acked.B) && held {
+	if !n.acc.promised.Less(m.Acked.B) && held {
 		return
 	}
 	if n.pro.role >= RoleAsking {
 		n.stepDown()
 	}
-	n.acc.forgotten = true
-	n.append(Record{Kind: RecordForgotten, Instance: n.acc.last()})
+	n.acc.voidID = id
+	n.append(Record{Kind: RecordForgotten, Instance: n.acc.last(), Ballot: Ballot{Member: id}})
+}
+
+// forgotten reports whether this node's member id is void.
+func (n *Node) forgotten() bool { return n.id.member != 0 && n.id.member <= n.acc.voidID }
+
+// restoreVoidID takes in what the log says is forgotten; a record without an id is a founder's.
+func (n *Node) restoreVoidID(r Restored) {
+	n.acc.voidID = r.ForgottenID
+	if v := n.founder(r.Genesis); r.Forgotten && v != nil {
+		n.acc.voidID = max(n.acc.voidID, v.Member)
+	}
 }

@@ -24,19 +24,26 @@ var ErrEnvelope = errors.New("core: malformed envelope")
 
 // AppendEnvelope appends the encoding of e: everything little endian,
 //
-//	+---------+------+------+----+---------+---------+-------+------+------+
-//	| version | kind | from | to | cluster | fromInc | toInc | body |      |
-//	|   u8    |  u8  |  u8  | u8 |   16    |   16    |  16   | by kind     |
-//	+---------+------+------+----+---------+---------+-------+------+------+
+//	+---------+------+------+----+---------+---------+-------+-------+---------+
+//	| version | kind | from | to | cluster | fromInc | toInc | epoch |  body   |
+//	|   u8    |  u8  |  u8  | u8 |   16    |   16    |  16   |  u64  | by kind |
+//	+---------+------+------+----+---------+---------+-------+-------+---------+
 //
-// The first byte is 3 more than the version in which it is written. Framing and checksum
-// are core/frame's: one frame carries many envelopes.
+// The first byte is 3 more than the version in which it is written; version 2 has no epoch.
+// Framing and checksum are core/frame's: one frame carries many envelopes.
 func AppendEnvelope(dst []byte, e *Envelope) []byte {
 	dst = append(dst, envelopeVersion+max(e.Version, OldestVersion), byte(e.Msg.Kind()), byte(e.From), byte(e.To))
 	dst = append(dst, e.Cluster[:]...)
 	dst = append(dst, e.FromInc[:]...)
 	dst = append(dst, e.ToInc[:]...)
-	return appendMessage(dst, e.Msg)
+	if max(e.Version, OldestVersion) < membersVersion {
+		return appendMessage(dst, e.Msg)
+	}
+	dst = appendMessage(appendUint64(dst, uint64(e.Epoch)), e.Msg)
+	if m, ok := e.Msg.(*Identity); ok {
+		dst = appendMemberID(dst, m.AckedBy)
+	}
+	return dst
 }
 
 // DecodeEnvelope reads one envelope that fills b. Values and entries are slices
@@ -54,7 +61,13 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 	if version > OldestVersion {
 		e.Version = version
 	}
+	if version >= membersVersion {
+		e.Epoch = d.instance()
+	}
 	e.Msg = decodeMessage(&d, kind)
+	if m, ok := e.Msg.(*Identity); ok && version >= membersVersion {
+		m.AckedBy = MemberID(d.u32())
+	}
 	if e.Msg == nil || d.failed || len(d.b) != 0 {
 		return Envelope{}, fmt.Errorf("%w: kind %d, %d bytes", ErrEnvelope, kind, len(b))
 	}
@@ -112,6 +125,11 @@ func appendMessage(dst []byte, msg Message) []byte {
 		return appendBallot(dst, m.B)
 	case *StandNow:
 		return appendUint64(appendBallot(dst, m.B), uint64(m.Commit))
+	case *Report:
+		dst = appendBool(appendBool(appendMemberID(appendUint64(dst, uint64(m.Applied)), m.VoidID), m.Damaged), m.MayLead)
+		return appendMarks(appendString(dst, m.Address), m.Marks)
+	case *ReportReply:
+		return appendMarks(appendUint64(dst, uint64(m.Commit)), m.Marks)
 	case *SnapshotOffer, *SnapshotFetch, *SnapshotChunk:
 		return appendSnapshot(dst, msg)
 	default:
@@ -158,6 +176,12 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 		return &Release{B: d.ballot()}
 	case KindStandNow:
 		return &StandNow{B: d.ballot(), Commit: d.instance()}
+	case KindReport:
+		m := &Report{Applied: d.instance(), VoidID: MemberID(d.u32()), Damaged: d.bool(), MayLead: d.bool(), Address: d.string(), Marks: d.marks()}
+		d.failed = d.failed || len(m.Address) > MaxAddressBytes
+		return m
+	case KindReportReply:
+		return &ReportReply{Commit: d.instance(), Marks: d.marks()}
 	case KindSnapshotOffer, KindSnapshotFetch, KindSnapshotChunk:
 		return decodeSnapshot(d, kind)
 	default:

@@ -20,7 +20,8 @@ const (
 // Drift is how much either clock may err over one period: 2 %.
 func Drift(period time.Duration) time.Duration { return period / 50 }
 
-// Config is what a node is told at its start. It never changes afterwards.
+// Config is what a node is told at its start. Its voters found the cluster; from then on
+// the log says who the members are.
 type Config struct {
 	ClusterID   string
 	Seats       []SeatConfig // every configured node: voters by name, learners by name
@@ -34,6 +35,7 @@ type Config struct {
 	Existing    string
 	LeasePeriod time.Duration
 	Alpha       uint32 // used only in a genesis that this node makes
+	Delta       uint32 // likewise; see Genesis
 	FlightBytes int    // of undecided values, unless there is one only; 0: MaxFlightBytes
 	Seed        uint64 // of the jitter, and the identity of this process: new at every start (amnesia.go)
 	// BootstrapWithout names voters to go on without at first boot.
@@ -73,8 +75,9 @@ func (r Rule) String() string {
 type SeatConfig struct {
 	Name       string
 	Datacentre string
-	Learner    bool // never votes
-	Witness    bool // votes and keeps the log, serves no data, never stands
+	Address    string // where hosts reach it: opaque to core, at most MaxAddressBytes
+	Learner    bool   // no founder: it votes only if an order gives it a vote
+	Witness    bool   // votes and keeps the log, serves no data, never stands
 }
 
 // Validate says what is wrong with the configuration, if anything is.
@@ -86,6 +89,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("core: own seat %d of %d", c.Self, len(c.Seats))
 	case c.Incarnation.IsZero():
 		return fmt.Errorf("core: the TLog directory has no incarnation")
+	case !validDelta(c.Alpha, c.Delta):
+		return fmt.Errorf("core: delta %d, allowed are %d to %d", c.Delta, c.Alpha+1, maxAcceptValues)
 	case c.LeasePeriod < MinLease || c.LeasePeriod > MaxLease:
 		return fmt.Errorf("core: lease period %v, allowed are %v to %v", c.LeasePeriod, MinLease, MaxLease)
 	}
@@ -102,9 +107,12 @@ func (c *Config) Validate() error {
 }
 
 // validateOrder wants voters, and learners, in the order of their names: then every
-// node gives everybody the same seat.
+// founder gives everybody the same seat.
 func (c *Config) validateOrder() error {
 	for i, s := range c.Seats {
+		if s.Name == "" || len(s.Name) > MaxNameBytes || len(s.Address) > MaxAddressBytes {
+			return fmt.Errorf("core: node %q: a name has 1 to %d bytes, and all its addresses together at most %d", s.Name, MaxNameBytes, MaxAddressBytes)
+		}
 		for _, before := range c.Seats[:i] {
 			if before.Name == s.Name || before.Name > s.Name && before.Learner == s.Learner {
 				return fmt.Errorf("core: nodes %q and %q are not in ascending order", before.Name, s.Name)

@@ -38,7 +38,7 @@ func (n *Node) restoreDamage(r Restored) {
 	a.damage = damage{unknown: r.Unknown, reach: max(r.Reach, a.last()), ballot: a.promised, above: r.Commit, since: n.now}
 	for _, u := range r.Unknown {
 		a.damage.reach = max(a.damage.reach, u.Instance)
-		a.damage.vague = a.damage.vague || n.id.member != 0 && a.promised.Less(u.Ballot)
+		a.damage.vague = a.damage.vague || (n.id.member != 0 || !r.Promised.IsZero()) && a.promised.Less(u.Ballot)
 	}
 	a.damage.unsure = a.damage.vague
 }

@@ -15,7 +15,23 @@ func (n *Node) onDeliver(env *Envelope) {
 		n.answerIdentity(env)
 		return
 	}
+	n.dispatch(env)
+	n.hearOfEpoch(env) // afterwards: a message must not pass for the answer to a question that it caused
+}
+
+// dispatch lets each kind of message in from the nodes that may send it.
+func (n *Node) dispatch(env *Envelope) {
 	switch m := env.Msg.(type) {
+	case *Report:
+		if n.knowsUs(env) {
+			n.onReport(env, m)
+		} else {
+			n.answerIdentity(env)
+		}
+	case *ReportReply:
+		if n.knowsUs(env) && (n.fromVoter(env) || env.Epoch > n.mem.Epoch) {
+			n.onReportReply(env.From, m)
+		}
 	case *Probe:
 		n.lrn.peers[env.From].incarnation = env.FromInc
 		n.answerIdentity(env)
@@ -61,30 +77,60 @@ func (n *Node) meant(env *Envelope) bool {
 	return true
 }
 
-// fromMember checks that the sender is the very disk that fills its seat, and
-// that it speaks to this very disk. Others hear who this node is.
+// knowsUs reports whether a message is of this cluster and speaks to this very disk.
+func (n *Node) knowsUs(env *Envelope) bool {
+	return n.id.genesis != nil && env.Cluster == n.id.genesis.Cluster && env.ToInc == n.cfg.Incarnation
+}
+
+// fromMember checks that the sender may say this to this very disk. Others hear who this node is,
+// and in which epoch.
 func (n *Node) fromMember(env *Envelope) bool {
-	if n.id.genesis != nil && env.Cluster == n.id.genesis.Cluster && env.ToInc == n.cfg.Incarnation && n.fromVoter(env) {
+	if n.knowsUs(env) && n.maySay(env) {
 		return true
 	}
-	n.refuse("sender is no member")
+	if !n.knowsUs(env) || env.Epoch == n.mem.Epoch { // around a boundary it is everyday life
+		n.refuse("sender is no member")
+	}
 	n.answerIdentity(env)
 	return false
 }
 
-// fromVoter says whether the sender is the disk that the genesis lists for its seat.
+// maySay lets voters of this epoch say anything. What is chosen is so in every epoch, and others
+// may tell it if they were asked. A master that left at the boundary may hand over.
+func (n *Node) maySay(env *Envelope) bool {
+	switch env.Msg.(type) {
+	case *Entries, *SnapshotOffer:
+		return n.fromVoter(env) || n.wasAsked(env)
+	case *Release:
+		return n.senderID(env) != 0
+	case *StandNow:
+		return n.senderID(env) != 0 && env.Epoch == n.mem.Epoch
+	default:
+		return n.fromVoter(env) && env.Epoch == n.mem.Epoch
+	}
+}
+
+// wasAsked reports whether this node has asked the sender for entries, and still lacks some.
+func (n *Node) wasAsked(env *Envelope) bool {
+	return !env.FromInc.IsZero() && n.lrn.peers[env.From].asked == env.FromInc && n.lrn.commit < n.lrn.wanted
+}
+
+// senderID is the member id of a voter, or of the one that left at the last boundary; else 0.
+func (n *Node) senderID(env *Envelope) MemberID {
+	switch gone := &n.mem.departed; {
+	case n.fromVoter(env):
+		return n.voter(env.From).ID
+	case gone.Incarnation == env.FromInc && gone.Name == n.NameOf(env.From):
+		return gone.ID
+	default:
+		return 0
+	}
+}
+
+// fromVoter says whether the sender is the disk that votes in its seat.
 func (n *Node) fromVoter(env *Envelope) bool {
 	v := n.voter(env.From)
 	return v != nil && v.Incarnation == env.FromInc && !env.FromInc.IsZero()
-}
-
-func (n *Node) voter(seat Seat) *Voter {
-	for k := range n.id.genesis.Voters {
-		if v := &n.id.genesis.Voters[k]; v.Seat == seat {
-			return v
-		}
-	}
-	return nil
 }
 
 // expects says in which roles a message to a proposer means anything; messages
@@ -113,7 +159,7 @@ func (n *Node) expected(env *Envelope) bool {
 	switch {
 	case owner.IsZero():
 		return true
-	case mine && owner.Member != n.id.member, !mine && owner.Member != n.voter(env.From).Member:
+	case mine && owner.Member != n.id.member, !mine && owner.Member != n.senderID(env):
 		n.refuse("ballot of somebody else")
 		return false
 	default:
@@ -203,21 +249,27 @@ func (n *Node) onMemberMessage(env *Envelope) {
 	}
 }
 
-// envelope addresses a message to a seat: to the incarnation that the genesis
-// lists there, else to the one that the seat last said it is.
+// envelope addresses a message to a seat.
 func (n *Node) envelope(to Seat, msg Message) Envelope {
-	env := Envelope{From: n.cfg.Self, To: to, FromInc: n.cfg.Incarnation, ToInc: n.lrn.peers[to].incarnation, Msg: msg}
-	if n.id.genesis != nil {
-		env.Cluster = n.id.genesis.Cluster
-		if v := n.voter(to); v != nil && msg != nil && msg.Kind() != KindIdentity && !v.Incarnation.IsZero() {
-			env.ToInc = v.Incarnation
-			return env
-		}
+	return Envelope{From: n.cfg.Self, To: to, Cluster: n.Cluster(), FromInc: n.cfg.Incarnation, ToInc: n.addressee(to, msg), Epoch: n.mem.Epoch, Msg: msg}
+}
+
+// addressee is the disk that votes in a seat, else the one that last spoke from there. A node
+// of a later epoch may well be another disk than this node has on record.
+func (n *Node) addressee(to Seat, msg Message) Incarnation {
+	switch v := n.voter(to); {
+	case msg == nil || msg.Kind() == KindIdentity || n.ahead(to) && learns(msg):
+	case v != nil && !v.Incarnation.IsZero():
+		return v.Incarnation
+	case msg.Kind() == KindProbe:
+		return Incarnation{} // "who are you?" is asked of whoever is there
 	}
-	if msg != nil && msg.Kind() == KindProbe {
-		env.ToInc = Incarnation{} // "who are you?" is asked of whoever is there
-	}
-	return env
+	return n.lrn.peers[to].incarnation
+}
+
+// learns reports whether a message is one by which a node catches up.
+func learns(msg Message) bool {
+	return msg.Kind() == KindFetch || msg.Kind() == KindSnapshotFetch || msg.Kind() == KindReport
 }
 
 // send lets a message leave at once.

@@ -2,7 +2,7 @@ package core
 
 // Input is what Step eats: one of Deliver, Propose, Tick, Durable, Applied,
 // DropMaster, HandOver, BootstrapWithout, Waive, Marks, Installing, Installed,
-// Rebuild, Freeze.
+// Rebuild, Freeze, ChangeMembers, Meet.
 type Input interface{ isInput() }
 
 type (
@@ -42,7 +42,7 @@ type (
 	// Installing says that the host began to install a snapshot (On), or gave up.
 	Installing struct{ On bool }
 	// Installed says that the state machine durably is what it was after instance
-	// Through, with the locality setting in force then.
+	// Through, with the setting in force then.
 	Installed struct {
 		Through Instance
 		Setting []byte
@@ -51,6 +51,13 @@ type (
 	Rebuild struct{}
 	// Freeze lets a master propose a freeze point (KindCheckpoint).
 	Freeze struct{}
+	// ChangeMembers is an operator's order about members; its Outcome comes in the same Step.
+	ChangeMembers struct {
+		Order  Order
+		Ticket Ticket
+	}
+	// Meet gives a seat to a node that neither file nor log has named, and that speaks to this one.
+	Meet struct{ Name string }
 )
 
 func (Deliver) isInput()          {}
@@ -66,6 +73,8 @@ func (Marks) isInput()            {}
 func (Installing) isInput()       {}
 func (Installed) isInput()        {}
 func (Rebuild) isInput()          {}
+func (ChangeMembers) isInput()    {}
+func (Meet) isInput()             {}
 func (Freeze) isInput()           {}
 
 // Effects is what Step asks of its host, in the order in which to carry it out.
@@ -101,8 +110,11 @@ type Effects struct {
 	Install []SnapshotSource
 	Relay   []Envelope
 
-	// Outcomes end the tickets of HandOver and Waive.
+	// Outcomes end the tickets of HandOver, Waive and ChangeMembers.
 	Outcomes []Outcome
+
+	// PeersChanged says that Node.Peers is another table now, which the messages above go by.
+	PeersChanged bool
 
 	// Wake is when the next Tick is due at the latest.
 	Wake Instant
@@ -119,8 +131,9 @@ type Failure struct {
 
 // Outcome ends an administrative ticket: with a reason why not, or "" for done.
 type Outcome struct {
-	Ticket Ticket
-	Reason string
+	Ticket  Ticket
+	Reason  string
+	Pending bool // not refused: Reason says what it waits for, and the order is to be repeated
 }
 
 // FailureReason tells a client what it may conclude.

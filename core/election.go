@@ -122,7 +122,7 @@ func (n *Node) tickFollower() {
 // onlyListens says whether this node is a voter that is not to lead: never, or not until
 // its log is whole.
 func (n *Node) onlyListens() bool {
-	return n.id.member != 0 && n.id.allAdopted() && (!n.votes() || !n.standers().Has(n.cfg.Self))
+	return n.id.member != 0 && n.id.allAdopted() && (!n.votes() || n.lrn.commit+1 < n.mem.Epoch || !n.standers().Has(n.cfg.Self))
 }
 
 // startAsking asks whether a ballot above all that this node heard of would be
@@ -154,6 +154,13 @@ func (n *Node) onAskYes(from Seat, m *AskYes) {
 	if n.electorate().Met(n.els.yes) {
 		n.startCandidacy()
 	}
+}
+
+// standNow stands without asking first, for a node that knows that nobody leads.
+func (n *Node) standNow() {
+	n.els.clear()
+	n.els.ask = n.nextBallot()
+	n.startCandidacy()
 }
 
 // startCandidacy promises the ballot to itself; Prepare leaves only when that

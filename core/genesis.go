@@ -7,10 +7,10 @@ import (
 	"slices"
 )
 
-// Voter is one voter of a configuration.
+// Voter is one of the founders.
 type Voter struct {
 	Name        string
-	Seat        Seat
+	Seat        Seat // in the file that founded the cluster
 	Member      MemberID
 	Incarnation Incarnation // zero: the seat is vacant (it counts, it can't vote)
 	Datacentre  string
@@ -23,6 +23,7 @@ type Genesis struct {
 	ClusterID string
 	Cluster   Incarnation
 	Alpha     uint32
+	Delta     uint32  // see ChangeDelay: more than Alpha, or 0 for the default
 	Rule      Rule    // by which updates are counted
 	Version   byte    // with which the cluster began (version.go); 0: the first
 	Voters    []Voter // ascending by name, so by seat
@@ -39,6 +40,20 @@ func (g *Genesis) VoterSeats() SeatSet {
 	return s
 }
 
+// ChangeDelay is delta: a change of voters that is chosen at instance j is in force from j + delta.
+// Nobody proposes or accepts further than that above its commit index.
+func (g *Genesis) ChangeDelay() Instance {
+	if g.Delta == 0 {
+		return 2*Instance(g.Alpha) + maxWaivers
+	}
+	return Instance(g.Delta)
+}
+
+// validDelta wants the window within delta, and the no-ops up to a boundary within one Accept.
+func validDelta(alpha, delta uint32) bool {
+	return delta == 0 || alpha < delta && delta <= maxAcceptValues
+}
+
 // MaxGenesisBytes bounds an encoded genesis.
 const MaxGenesisBytes = 64 << 10
 
@@ -46,12 +61,15 @@ var errGenesis = errors.New("core: malformed genesis")
 
 // genesisVersion is the newest version of the encoding. Version 1 has neither the rule
 // nor the witness flags: such a cluster counts by majority and has no witness. Version 3
-// says with which version the cluster began, and later ones begin like it. A genesis
+// says with which version the cluster began, and later ones begin like it; 4 has delta. A genesis
 // is written in the lowest version that says it all, so that an older node of a
 // cluster that uses nothing new reads it.
-const genesisVersion = 3
+const genesisVersion = 4
 
 func (g *Genesis) version() byte {
+	if g.Delta != 0 {
+		return 4
+	}
 	if g.Version > 1 {
 		return 3
 	}
@@ -62,7 +80,7 @@ func (g *Genesis) version() byte {
 }
 
 // EncodeGenesis appends the canonical encoding of g: version u8, the cluster's
-// version u8 (3), cluster id, incarnation, alpha u32, rule u8 (2), count u8, then per
+// version u8 (3), cluster id, incarnation, alpha u32, delta u32 (4), rule u8 (2), count u8, then per
 // voter name, seat u8, member u32, incarnation, datacentre, witness u8 (2). Those marked
 // are there from that version on. Strings are u16 + bytes.
 func EncodeGenesis(dst []byte, g *Genesis) []byte {
@@ -74,6 +92,9 @@ func EncodeGenesis(dst []byte, g *Genesis) []byte {
 	dst = appendString(dst, g.ClusterID)
 	dst = append(dst, g.Cluster[:]...)
 	dst = binary.LittleEndian.AppendUint32(dst, g.Alpha)
+	if version > 3 {
+		dst = binary.LittleEndian.AppendUint32(dst, g.Delta)
+	}
 	if version > 1 {
 		dst = append(dst, byte(g.Rule))
 	}
@@ -105,6 +126,9 @@ func DecodeGenesis(b []byte) (*Genesis, error) {
 		return nil, fmt.Errorf("%w: version %d of a cluster of version %d", errGenesis, version, speaks)
 	}
 	g := &Genesis{Version: speaks, ClusterID: d.string(), Cluster: d.incarnation(), Alpha: d.u32()}
+	if version > 3 {
+		g.Delta = d.u32()
+	}
 	if version > 1 {
 		g.Rule = Rule(d.u8())
 	}
@@ -125,7 +149,7 @@ func DecodeGenesis(b []byte) (*Genesis, error) {
 
 func (g *Genesis) validate() error {
 	switch {
-	case len(g.Voters) == 0 || g.Cluster.IsZero() || g.Alpha == 0:
+	case len(g.Voters) == 0 || g.Cluster.IsZero() || g.Alpha == 0 || !validDelta(g.Alpha, g.Delta):
 		return fmt.Errorf("%w: no voters, no cluster incarnation or no window", errGenesis)
 	case g.Rule > RuleLocality:
 		return fmt.Errorf("%w: quorum rule %d", errGenesis, g.Rule)

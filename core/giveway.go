@@ -34,7 +34,7 @@ func (n *Node) lags(commit Instance, alone bool) bool {
 	if alone || l.since == 0 || commit <= n.lrn.commit || l.commit != n.lrn.commit {
 		*l = lag{n.lrn.commit, n.now}
 	}
-	return n.Lags() && (n.eligible() || n.cfg.Seats[n.cfg.Self].Witness)
+	return n.Lags() && (n.eligible() || n.Witness(n.cfg.Self))
 }
 
 // Lags reports whether this node has long known of chosen entries that nobody gives it.

@@ -87,7 +87,7 @@ func (n *Node) unfit(to Seat) string {
 		return name + " is the master already"
 	case !n.id.voters.Has(to):
 		return name + " is no voter"
-	case n.cfg.Seats[to].Witness:
+	case n.Witness(to):
 		return name + " is a witness"
 	case !n.cfg.lets(to):
 		return "the configuration does not let " + name + " be master"
@@ -114,7 +114,8 @@ func (n *Node) tickHandOver() bool {
 		return false
 	}
 	if to := n.successor(); to != NoSeat {
-		n.handTo(to)
+		n.resign(to)
+		n.sayFarewell()
 		return true
 	}
 	if n.now >= h.until {
@@ -163,8 +164,8 @@ func (n *Node) successor() Seat {
 	return best
 }
 
-// handTo ends this node's mastership in favour of a seat that holds everything.
-func (n *Node) handTo(to Seat) {
+// resign ends this node's mastership in favour of a seat; sayFarewell tells the others.
+func (n *Node) resign(to Seat) {
 	b, commit, h := n.pro.ballot, n.lrn.commit, n.pro.hand
 	n.noticeCommit()
 	n.pro.hand = handOver{}
@@ -172,7 +173,6 @@ func (n *Node) handTo(to Seat) {
 	n.trace(Event{Action: ActHandOver, Ballot: b, Instance: commit, From: to})
 	n.dropGrant(b)
 	n.bye = farewell{ballot: b, commit: commit, to: to, until: n.now.Add(n.cfg.LeasePeriod / 4)}
-	n.sayFarewell()
 	// One period: if nobody has led by then, nobody else will.
 	n.els.abstainTo = n.now.Add(n.cfg.LeasePeriod)
 	n.standAfter(n.els.abstainTo, n.jitter())
@@ -259,7 +259,5 @@ func (n *Node) onStandNow(from Seat, m *StandNow) {
 		n.standWhenCaughtUp()
 		return
 	}
-	n.els.clear()
-	n.els.ask = n.nextBallot()
-	n.startCandidacy()
+	n.standNow()
 }

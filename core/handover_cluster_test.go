@@ -25,7 +25,7 @@ func (c *cluster) handOver(to Seat) *host {
 	old := c.master()
 	c.step(old, HandOver{To: to, Ticket: 9})
 	c.until("another one serves", old.cfg.LeasePeriod/2, func() bool { return c.master() != nil && c.master() != old })
-	require.Equal(c.t, []Outcome{{9, ""}}, old.ended)
+	require.Equal(c.t, []Outcome{{Ticket: 9, Reason: ""}}, old.ended)
 	old.ended = nil
 	return c.master()
 }

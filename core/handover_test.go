@@ -150,7 +150,7 @@ func TestHandOver_RefusedWithTheReason(t *testing.T) {
 			s := c.s()
 			role := s.n.Role()
 			s.step(HandOver{To: c.to, Ticket: 7})
-			require.Equal(t, Outcome{7, c.reason}, s.eff.Outcomes[0])
+			require.Equal(t, Outcome{Ticket: 7, Reason: c.reason}, s.eff.Outcomes[0])
 			require.Equal(t, role, s.n.Role())
 			require.Nil(t, sent[*Release](s.eff.Send))
 		})

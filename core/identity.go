@@ -8,11 +8,11 @@ import (
 
 // identity is who this node is and how its cluster began (spec
 // TLogIdentity). A node that has no genesis is blank and only says so; a node
-// whose incarnation the genesis doesn't list is a learner, whatever its
+// whose incarnation the membership doesn't list is a learner, whatever its
 // configuration file says: a wiped disk has forgotten its promises.
 type identity struct {
 	genesis *Genesis
-	adopted SeatSet  // first voters whose disks are known to hold the genesis, durably
+	adopted SeatSet  // first voters whose disks are known to hold the genesis, durably; by its seats
 	member  MemberID // of this incarnation; 0: no voter
 	voters  SeatSet  // of the configuration in force, vacant seats included
 	others  []Seat   // the voters that can be spoken to, without this node
@@ -46,19 +46,18 @@ func (n *Node) restoreIdentity(r Restored) error {
 		}
 		n.id.waived = n.id.waived.With(seat)
 	}
+	if err := n.restoreSetting(r.Setting); err != nil {
+		return err
+	}
+	n.settleSetting()
 	if r.Genesis != nil {
 		if err := n.fits(r.Genesis); err != nil {
 			return err
 		}
-		if err := n.enter(r.Genesis); err != nil {
-			return err
-		}
-		if n.id.member != 0 { // the genesis is here, whether or not the record behind it is
-			n.id.adopted = n.id.adopted.With(n.cfg.Self)
-		}
+		n.enter(r.Genesis)
 	}
-	if err := n.restoreSetting(r.Setting); err != nil {
-		return err
+	if v := n.founder(r.Genesis); v != nil { // the genesis is here, whether or not the record behind it is
+		n.id.adopted = n.id.adopted.With(v.Seat)
 	}
 	return n.checkVersion(r.Entries)
 }
@@ -72,10 +71,8 @@ func (c *Config) seatOf(name string) (Seat, error) {
 	return 0, fmt.Errorf("core: no node is called %q in the configuration", name)
 }
 
-// keepNodes tells an operator what to do after changing the list of nodes.
-const keepNodes = "voters can't be added or removed yet: put the list back"
-
-// fits checks a genesis against the configuration file.
+// fits checks a genesis against the configuration file and the store. The file's list of nodes
+// needn't fit: members change.
 func (n *Node) fits(g *Genesis) error {
 	if g.Version > n.cfg.speaks() {
 		return &NewerError{Cluster: g.Version, Speaks: n.cfg.speaks()}
@@ -86,34 +83,47 @@ func (n *Node) fits(g *Genesis) error {
 	if only := n.cfg.Existing; only != "" && g.Cluster.String() != only {
 		return fmt.Errorf("core: the log belongs to cluster_incarnation %v, the configuration wants %s: is another disk mounted here?", g.Cluster, only)
 	}
-	var seats SeatSet
-	for _, v := range g.Voters {
-		if int(v.Seat) >= len(n.cfg.Seats) || n.cfg.Seats[v.Seat].Name != v.Name {
-			return fmt.Errorf("core: the cluster began with voter %q as node %d in name order, the configuration has another list of nodes; %s", v.Name, v.Seat+1, keepNodes)
-		}
-		seats = seats.With(v.Seat)
+	if own := n.loc.chosen.Members.Cluster; !own.IsZero() && own != g.Cluster {
+		return fmt.Errorf("core: the log belongs to cluster_incarnation %v, the store to %v: is another disk mounted here?", g.Cluster, own)
 	}
-	if want := n.cfg.voters(); seats != want {
-		return fmt.Errorf("core: the cluster began with voters %v, the configuration lists %v; %s", seats, want, keepNodes)
+	if !g.Membership().wellFormed() {
+		return fmt.Errorf("%w: too many voters, or not each with a name of its own", errGenesis)
 	}
 	return nil
 }
 
 // enter makes a durable genesis the one that this node acts on.
-func (n *Node) enter(g *Genesis) error {
+func (n *Node) enter(g *Genesis) {
 	n.id.genesis = g
-	for _, v := range g.Voters {
-		n.id.voters = n.id.voters.With(v.Seat)
-		switch {
-		case v.Seat != n.cfg.Self && !v.Incarnation.IsZero():
-			n.id.others = append(n.id.others, v.Seat)
-		case v.Seat == n.cfg.Self && v.Incarnation == n.cfg.Incarnation:
-			n.id.member = v.Member
+	n.seatMembers()
+}
+
+// founder returns this very disk as a genesis lists it; nil if it doesn't, or there is none.
+func (n *Node) founder(g *Genesis) *Voter {
+	if g == nil {
+		return nil
+	}
+	k := slices.IndexFunc(g.Voters, func(v Voter) bool { return v.Name == n.NameOf(n.cfg.Self) && v.Incarnation == n.cfg.Incarnation })
+	if k < 0 {
+		return nil
+	}
+	return &g.Voters[k]
+}
+
+// founders returns the seats that the genesis gives to those of this node's table.
+func (n *Node) founders(seats SeatSet) (founders SeatSet) {
+	for _, v := range n.id.genesis.Voters {
+		if seats.Has(n.SeatOf(v.Name)) {
+			founders = founders.With(v.Seat)
 		}
 	}
-	n.id.electorate = Majority(n.id.voters)
-	n.recount()
-	return g.checkQuorums(n.id.voters)
+	return founders
+}
+
+// blank reports whether this node knows of no cluster, so that one may be founded with it. A file
+// may know of one, and so does a store that has outlived its log.
+func (n *Node) blank() bool {
+	return n.id.genesis == nil && n.id.pending == nil && n.cfg.Existing == "" && n.lrn.commit == 0
 }
 
 // tickIdentity asks the others who they are while the picture is incomplete,
@@ -133,7 +143,7 @@ func (n *Node) tickIdentity() {
 			n.lrn.fetchUntil = n.now // a learner starts to ask for entries
 		}
 	case !n.id.allAdopted():
-		n.noteAdopted(n.id.adopted | n.id.waived) // an operator's order goes on the record
+		n.noteAdopted(n.id.adopted | n.founders(n.id.waived)) // an operator's order goes on the record
 		n.probeAll()
 	default:
 		n.id.probeAt = Never
@@ -143,7 +153,7 @@ func (n *Node) tickIdentity() {
 
 func (n *Node) probeAll() {
 	for seat := range Seat(len(n.cfg.Seats)) {
-		if seat != n.cfg.Self && !n.cfg.Seats[seat].Learner {
+		if seat != n.cfg.Self && (!n.cfg.Seats[seat].Learner || n.id.voters.Has(seat)) {
 			n.send(seat, &Probe{Life: n.cfg.Seed})
 		}
 	}
@@ -152,10 +162,13 @@ func (n *Node) probeAll() {
 // answerIdentity says who this node is, to the asker's present incarnation. It
 // waits until what it says is durable.
 func (n *Node) answerIdentity(env *Envelope) {
-	identity := &Identity{Blank: n.id.genesis == nil && n.id.pending == nil && n.cfg.Existing == "", // else others could found one with it
-		Voters: n.voterHash(), Genesis: n.id.genesis, Adopted: n.id.adopted}
-	if p, ok := env.Msg.(*Probe); ok {
-		identity.Life, identity.Acked = p.Life, n.lrn.peers[env.From].acked
+	identity := &Identity{Blank: n.blank(), Voters: n.voterHash(), Genesis: n.id.genesis, Adopted: n.id.adopted}
+	probe, asks := env.Msg.(*Probe)
+	if asks {
+		identity.Life = probe.Life
+	}
+	if (asks || env.Epoch < n.mem.Epoch) && n.fromVoter(env) { // a node of an earlier epoch may not know whom to ask
+		identity.Acked, identity.AckedBy = n.lrn.peers[env.From].acked, n.voter(env.From).ID
 	}
 	reply := n.envelope(env.From, identity)
 	reply.ToInc = env.FromInc
@@ -191,11 +204,11 @@ func (n *Node) onIdentity(env *Envelope, m *Identity) {
 		}
 		n.noteAdopted(m.Adopted)
 		reminder := *m
-		if !n.fromVoter(env) || !n.inReach(env.From, m) { // only voters were ever told what is on this disk
+		if !n.fromVoter(env) && env.Epoch <= n.mem.Epoch || !n.inReach(env.From, m) { // only voters were ever told what is on this disk
 			reminder.Acked = Acknowledged{}
 		}
 		n.onReminder(env.From, &reminder)
-	case m.Blank && n.id.genesis == nil:
+	case m.Blank && n.id.genesis == nil && int(env.From) < len(n.id.blankIncs):
 		n.noteBlank(env.From, env.FromInc, m.Voters)
 	}
 }
@@ -216,7 +229,7 @@ func (n *Node) noteBlank(from Seat, inc Incarnation, voters uint64) {
 // only after every other one (that was not waived by hand) said it is blank.
 func (n *Node) tryGenesis() {
 	want := n.cfg.voters() &^ n.id.waived
-	if n.cfg.Existing != "" || n.id.genesis != nil || n.id.pending != nil || !want.Has(n.cfg.Self) || want&(1<<n.cfg.Self-1) != 0 {
+	if !n.blank() || !want.Has(n.cfg.Self) || want&(1<<n.cfg.Self-1) != 0 {
 		return
 	}
 	if 2*want.Len() <= n.cfg.voters().Len() {
@@ -227,6 +240,9 @@ func (n *Node) tryGenesis() {
 		return
 	}
 	g := &Genesis{ClusterID: n.cfg.ClusterID, Cluster: n.cfg.NewCluster, Alpha: n.cfg.Alpha, Rule: n.cfg.Rule, Version: n.foundedWith(want)}
+	if g.Version >= membersVersion {
+		g.Delta = n.cfg.Delta
+	}
 	for seat := range Seat(len(n.cfg.Seats)) {
 		if !n.cfg.voters().Has(seat) {
 			continue
@@ -252,8 +268,8 @@ func (n *Node) adopt(g *Genesis, adopted SeatSet) {
 		n.refuse("genesis does not fit the configuration")
 		return
 	}
-	if slices.ContainsFunc(g.Voters, func(v Voter) bool { return v.Seat == n.cfg.Self && v.Incarnation == n.cfg.Incarnation }) {
-		adopted = adopted.With(n.cfg.Self)
+	if v := n.founder(g); v != nil {
+		adopted = adopted.With(v.Seat)
 	}
 	n.trace(Event{Action: ActAdopt})
 	n.keepGenesis(g, adopted)
@@ -273,10 +289,10 @@ func adoptedRecord(s SeatSet) Record {
 // genesis; it counts, and is passed on, once it is durable.
 func (n *Node) noteAdopted(adopted SeatSet) {
 	known := n.id.adopted | n.id.pendingAdopted
-	if n.id.genesis == nil || known.Covers(adopted&n.id.voters) {
+	if n.id.genesis == nil || known.Covers(adopted&n.id.genesis.VoterSeats()) {
 		return
 	}
-	n.id.pendingAdopted, n.id.pendingAt = known|adopted&n.id.voters, n.log.position+1
+	n.id.pendingAdopted, n.id.pendingAt = known|adopted&n.id.genesis.VoterSeats(), n.log.position+1
 	n.append(adoptedRecord(n.id.pendingAdopted))
 }
 
@@ -297,9 +313,7 @@ func (n *Node) identityDurable() {
 	n.id.adopted |= n.id.pendingAdopted
 	n.id.pending, n.id.pendingAdopted, n.id.pendingAt = nil, 0, 0
 	if g != nil {
-		if err := n.enter(g); err != nil {
-			assertf("genesis: %v", err) // it was checked when it was made
-		}
+		n.enter(g)
 		n.pro.role = n.restingRole()
 		n.id.probeAt = n.now
 	}
@@ -318,19 +332,20 @@ func (n *Node) onBootstrapWithout(names []string) {
 	n.id.probeAt = n.now
 }
 
-// Missing names the seats that first boot still waits for.
-func (n *Node) Missing() []string {
-	var want, have SeatSet
-	switch {
-	case n.id.genesis == nil:
-		want, have = n.cfg.voters()&^n.id.waived, n.id.blanks.With(n.cfg.Self)
-	case !n.id.allAdopted():
-		want, have = n.id.genesis.VoterSeats(), n.id.adopted
+// Missing names the nodes that first boot still waits for.
+func (n *Node) Missing() (names []string) {
+	if g := n.id.genesis; g != nil {
+		for _, v := range g.Voters {
+			if !v.Incarnation.IsZero() && !n.id.adopted.Has(v.Seat) {
+				names = append(names, v.Name)
+			}
+		}
+		return names
 	}
-	var names []string
+	missing := n.cfg.voters() &^ n.id.waived &^ n.id.blanks.With(n.cfg.Self)
 	for seat := range Seat(len(n.cfg.Seats)) {
-		if want.Has(seat) && !have.Has(seat) {
-			names = append(names, n.cfg.Seats[seat].Name)
+		if missing.Has(seat) {
+			names = append(names, n.NameOf(seat))
 		}
 	}
 	return names

@@ -10,13 +10,13 @@ import (
 // first instance is 1; 0 means "before everything".
 type Instance uint64
 
-// MemberID numbers one incarnation of a TLog directory within a cluster. It is
-// never reused: a wiped disk that comes back gets another one.
+// MemberID numbers one voter's memory of promises within a cluster. It is
+// never reused: a wiped or rolled-back disk that comes back gets another one.
 // 0 means "no member".
 type MemberID uint32
 
-// Seat is the place that a configured node fills: its index among the voters' names in
-// ascending order, then the learners'. Messages are addressed to seats.
+// Seat is the number by which one process knows a node: its index in that process's table of
+// names (seats.go). Messages are addressed to seats.
 type Seat uint8
 
 // NoSeat is the seat of nobody.

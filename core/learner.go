@@ -31,6 +31,13 @@ type peer struct {
 	acked       Acknowledged
 	spoken      spoken
 	vote        heardVote // told to people, and behind nothing else
+
+	voter        *Member     // in this epoch; nil: none
+	voterHeardAt Instant     // when that disk last spoke to this one
+	address      string      // as it last reported itself
+	applicant    applicant   // a node without a vote under this name
+	epoch        Instance    // heard, if it was a later one than this node's
+	asked        Incarnation // the disk that was last asked for entries
 }
 
 // fetchWait is how long an answer to a Fetch is awaited at least. Where answers take
@@ -122,7 +129,15 @@ func (n *Node) fetch(from Seat) {
 	if p := &n.lrn.peers[from]; p.commit > n.lrn.commit && p.owes == 0 {
 		p.owes = n.now
 	}
-	n.send(from, &Fetch{From: n.lrn.commit + 1, Through: n.lrn.wanted})
+	m := &Fetch{From: n.lrn.commit + 1, Through: n.lrn.wanted}
+	n.lrn.peers[from].asked = n.addressee(from, m)
+	n.send(from, m)
+}
+
+// fetchNow is heardCommit without waiting for the answer to an earlier question.
+func (n *Node) fetchNow(from Seat, commit Instance) {
+	n.lrn.fetchUntil = Never
+	n.heardCommit(from, commit)
 }
 
 // tickLearner asks the next peer when one did not answer: any of them in turn, for
@@ -181,12 +196,23 @@ func (n *Node) poll() {
 	}
 }
 
-// nextSource is the next voter after the last source.
+// sources are the nodes to learn from: voters, and whoever is in a later epoch.
+func (n *Node) sources() SeatSet {
+	sources := n.id.voters
+	for seat := range Seat(len(n.lrn.peers)) {
+		if n.ahead(seat) {
+			sources = sources.With(seat)
+		}
+	}
+	return sources
+}
+
+// nextSource is the next of them after the last one.
 func (n *Node) nextSource() Seat {
-	seats := Seat(len(n.lrn.peers))
+	seats, sources := Seat(len(n.lrn.peers)), n.sources()
 	for k := Seat(1); k <= seats; k++ {
 		seat := (n.lrn.source%seats + k) % seats
-		if seat != n.cfg.Self && n.id.voters.Has(seat) {
+		if seat != n.cfg.Self && sources.Has(seat) {
 			return seat
 		}
 	}
@@ -267,7 +293,7 @@ func (n *Node) install(e *Entry) bool {
 			return false
 		}
 	} else {
-		if n.acc.promised.Less(e.Ballot) && n.id.member != 0 {
+		if n.acc.promised.Less(e.Ballot) && n.keepsPromises() {
 			n.promise(e.Ballot) // what is chosen there was promised by a quorum
 			n.trace(Event{Action: ActFollow, Ballot: e.Ballot, From: NoSeat})
 		}
@@ -277,4 +303,10 @@ func (n *Node) install(e *Entry) bool {
 	n.passCommit(e.Instance)
 	n.trace(Event{Action: ActTake, Instance: e.Instance, Ballot: e.Ballot, Digest: e.Value.Digest()})
 	return true
+}
+
+// keepsPromises reports whether this node is a voter, was one, or is about to be: then its promise
+// is at or above the ballots of its entries, which is how it tells what damage may have taken.
+func (n *Node) keepsPromises() bool {
+	return n.id.member != 0 || !n.acc.promised.IsZero() || n.entering()
 }

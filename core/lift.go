@@ -113,6 +113,7 @@ func (n *Node) tickMaster() {
 		n.pro.left = n.pro.left[:0] // their instances are chosen: apply answers
 		n.lse.mustBy = min(n.lse.mustBy, n.now.Add(n.cfg.LeasePeriod))
 	}
+	n.fillToBoundary()
 	if n.tickHandOver() {
 		return
 	}
@@ -120,7 +121,10 @@ func (n *Node) tickMaster() {
 	if n.now >= n.lse.nextAt {
 		n.heartbeat()
 		n.raiseVersion()
+		n.waiveLostDisks()
+		n.pro.admit.due = true
 	}
+	n.tickAdmissions()
 	if n.now >= n.pro.noticeAt {
 		n.noticeCommit()
 	}

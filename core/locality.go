@@ -11,7 +11,7 @@ import (
 // safety argument is in DESIGN.md, Locality: agreement rests on the majority alone;
 // what one datacentre can prove rests on the rest.
 type locality struct {
-	chosen Setting // what the waivers up to the commit index come to
+	chosen Setting // what the control entries up to the commit index come to
 	quorum Quorum  // what it asks for
 
 	// As a master: the last instance of this ballot that holds a waiver, and the
@@ -30,6 +30,7 @@ type awaited struct {
 const (
 	ReasonNotMaster = "this node is not the master"
 	ReasonOnlyVoter = "this node is the only voter" // trying again is of no use
+	ReasonChanging  = "the voters are changing at this moment: try again"
 	ReasonUnsettled = "the master stepped down before that was chosen: it may be or not; try again"
 )
 
@@ -37,53 +38,40 @@ const (
 // site lost, nothing below them can be chosen before they count.
 const maxWaivers = MaxSeats
 
-// zones returns the voters of every datacentre that the waived ones leave.
-func (g *Genesis) zones(waived func(datacentre string) bool) []SeatSet {
-	var zones []SeatSet
-	for _, dc := range g.Datacentres() {
-		if !waived(dc) {
-			zones = append(zones, g.zone(dc))
-		}
-	}
-	return zones
-}
-
 // zone returns the voters of a datacentre.
-func (g *Genesis) zone(datacentre string) (zone SeatSet) {
-	for _, v := range g.Voters {
+func (n *Node) zone(datacentre string) SeatSet { return n.mem.zone(datacentre, n.SeatOf) }
+
+func (m Membership) zone(datacentre string, seatOf func(string) Seat) (zone SeatSet) {
+	for _, v := range m.Voters {
 		if v.Datacentre == datacentre {
-			zone = zone.With(v.Seat)
+			zone = zone.With(seatOf(v.Name))
 		}
 	}
 	return zone
 }
 
 // Datacentres lists the datacentres of the first voters, ascending.
-func (g *Genesis) Datacentres() []string {
-	var names []string
-	for _, v := range g.Voters {
-		if v.Datacentre != "" && !slices.Contains(names, v.Datacentre) {
-			names = append(names, v.Datacentre)
+func (g *Genesis) Datacentres() []string { return g.Membership().Datacentres() }
+
+// updateQuorum is the rule by which these voters count updates under some waivers.
+func (m Membership) updateQuorum(rule Rule, waived []string, seatOf func(string) Seat) (q Quorum) {
+	for _, v := range m.Voters {
+		q.voters = q.voters.With(seatOf(v.Name))
+	}
+	for _, dc := range m.Datacentres() {
+		if rule == RuleLocality && !slices.Contains(waived, dc) {
+			q.zones = append(q.zones, m.zone(dc, seatOf))
 		}
 	}
-	slices.Sort(names)
-	return names
+	return q
 }
 
-// updateQuorum is the rule by which updates are counted under some waivers.
-func (g *Genesis) updateQuorum(voters SeatSet, waived func(string) bool) Quorum {
-	if g.Rule == RuleMajority {
-		return Majority(voters)
-	}
-	return Locality(voters, g.zones(waived))
-}
-
-// recount computes the rule anew, after the setting or the genesis changed.
+// recount computes the rule anew, after the setting or the voters changed.
 func (n *Node) recount() {
 	if n.id.genesis == nil {
 		return
 	}
-	n.loc.quorum = n.id.genesis.updateQuorum(n.id.voters, n.loc.chosen.Has)
+	n.loc.quorum = n.mem.updateQuorum(n.id.genesis.Rule, n.loc.chosen.Waived, n.SeatOf)
 }
 
 // quorum is the rule by which the oldest instance in flight is chosen. A waiver in it
@@ -91,6 +79,9 @@ func (n *Node) recount() {
 // as soon as a majority holds it durably in this ballot, since no later master can then
 // miss it: the older instances couldn't be chosen without it, nor it before them.
 func (n *Node) quorum() Quorum {
+	if n.pastUpdates() {
+		return n.electorate()
+	}
 	if n.loc.last <= n.lrn.commit {
 		return n.loc.quorum
 	}
@@ -103,7 +94,7 @@ func (n *Node) quorum() Quorum {
 			waived = append(slices.Clone(waived), w.Datacentre)
 		}
 	}
-	return n.id.genesis.updateQuorum(n.id.voters, func(dc string) bool { return slices.Contains(waived, dc) })
+	return n.mem.updateQuorum(n.id.genesis.Rule, waived, n.SeatOf)
 }
 
 // Awaited names the datacentres that keep this master's oldest proposal from being chosen,
@@ -116,8 +107,8 @@ func (n *Node) Awaited() (datacentres []string) {
 	if n.now < oldest.since.Add(n.cfg.LeasePeriod/4) || !n.electorate().Met(oldest.votes) {
 		return nil
 	}
-	for _, dc := range n.id.genesis.Datacentres() {
-		if zone := n.id.genesis.zone(dc); oldest.votes&zone == 0 && slices.Contains(quorum.zones, zone) {
+	for _, dc := range n.mem.Datacentres() {
+		if zone := n.zone(dc); oldest.votes&zone == 0 && slices.Contains(quorum.zones, zone) {
 			datacentres = append(datacentres, dc)
 		}
 	}
@@ -130,13 +121,13 @@ func (n *Node) waiverCounts(votes SeatSet) bool {
 	return n.electorate().Met(votes)
 }
 
-// noteChosen takes in what instance i holds for good: a waiver or a version rules from
+// noteChosen takes in what instance i holds for good: a waiver, a version or a membership counts from
 // here on, and is kept; a barrier may show that a damaged log has everything again.
 func (n *Node) noteChosen(i Instance, v Value) {
 	if b, ok := v.Barrier(); ok {
 		n.acc.damage.passed(b)
 	}
-	if v.Kind() != KindLocality && v.Kind() != KindVersion {
+	if !v.Sets() {
 		return
 	}
 	s, err := n.loc.chosen.with(i, v)
@@ -166,7 +157,6 @@ func (n *Node) restoreSetting(setting []byte) error {
 		return err
 	}
 	n.loc.chosen = s
-	n.recount()
 	return nil
 }
 
@@ -179,13 +169,12 @@ func (n *Node) onWaive(in Waive) {
 		return
 	}
 	s, at := n.newestSetting()
-	if s.Has(in.Datacentre) != in.Waived {
-		next := n.lrn.commit + Instance(len(n.pro.props)+len(n.pro.again)) + 1
-		if next > n.lrn.commit+n.reach(KindLocality) {
+	if s.Has(in.Datacentre) != in.Waived || slices.Contains(s.Provisional, in.Datacentre) {
+		if !n.roomForWaiver() {
 			n.outcome(in.Ticket, "too many waivers wait to be chosen")
 			return
 		}
-		at = n.proposeWaiver(Waiver{in.Datacentre, in.Waived})
+		at = n.proposeWaiver(Waiver{Datacentre: in.Datacentre, Waived: in.Waived})
 	}
 	if at <= n.lrn.commit {
 		n.outcome(in.Ticket, "")
@@ -194,8 +183,13 @@ func (n *Node) onWaive(in Waive) {
 	n.loc.waiting = append(n.loc.waiting, awaited{at, in.Ticket})
 }
 
+// roomForWaiver reports whether acceptors would take one more, behind all that is to be proposed.
+func (n *Node) roomForWaiver() bool {
+	return n.nextInstance()+Instance(len(n.pro.again)) <= n.proposable()
+}
+
 func (n *Node) outcome(t Ticket, reason string) {
-	n.eff.Outcomes = append(n.eff.Outcomes, Outcome{t, reason})
+	n.eff.Outcomes = append(n.eff.Outcomes, Outcome{Ticket: t, Reason: reason})
 }
 
 // waiveRefused says why an operator's order can't be taken here; "" if it can.
@@ -206,10 +200,12 @@ func (n *Node) waiveRefused(in Waive) string {
 		return ReasonNotMaster
 	case g.Rule != RuleLocality:
 		return "this cluster counts by majority: there is nothing to waive"
-	case !slices.Contains(g.Datacentres(), in.Datacentre):
-		return fmt.Sprintf("no voter is in datacentre %q; there are %s", in.Datacentre, strings.Join(g.Datacentres(), " "))
+	case !slices.Contains(n.mem.Datacentres(), in.Datacentre):
+		return fmt.Sprintf("no voter is in datacentre %q; there are %s", in.Datacentre, strings.Join(n.mem.Datacentres(), " "))
 	case n.pro.role != RoleMaster:
 		return ReasonNotMaster
+	case n.pastUpdates() || n.changing() && !in.Waived: // a majority alone might choose it
+		return ReasonChanging
 	default:
 		return ""
 	}
@@ -259,16 +255,20 @@ func (n *Node) proposeWaiver(w Waiver) Instance {
 // mayPropose says whether the next of the values that an election left may be
 // proposed: within the window, or if it leads to a waiver.
 func (n *Node) mayPropose() bool {
+	if n.nextInstance() > n.proposable() {
+		return false
+	}
 	return n.Fits(len(n.pro.again[0].Value)) && len(n.pro.props) < int(n.alpha()) ||
 		slices.ContainsFunc(n.pro.again, func(e Entry) bool { return e.Value.Kind() == KindLocality })
 }
 
 // reach is how far above its commit index an acceptor takes a value of a kind.
 func (n *Node) reach(kind byte) Instance {
-	if kind == KindLocality {
-		return 2*n.alpha() + maxWaivers
+	delta := n.id.genesis.ChangeDelay()
+	if kind == KindLocality || kind == KindNoop {
+		return delta
 	}
-	return 2 * n.alpha()
+	return min(2*n.alpha(), delta)
 }
 
 // settled ends the tickets whose waivers are chosen.
@@ -301,27 +301,4 @@ func (n *Node) Rule() Rule {
 		return n.cfg.Rule
 	}
 	return n.id.genesis.Rule
-}
-
-// Differences lists where the configuration file differs from what the cluster
-// goes by; the cluster's word counts.
-func (n *Node) Differences() []string {
-	g := n.id.genesis
-	if g == nil {
-		return nil
-	}
-	var out []string
-	if g.Rule != n.cfg.Rule {
-		out = append(out, fmt.Sprintf("quorum_rule: the configuration says %v, the cluster began with %v", n.cfg.Rule, g.Rule))
-	}
-	for _, v := range g.Voters {
-		seat := n.cfg.Seats[v.Seat]
-		if seat.Datacentre != v.Datacentre {
-			out = append(out, fmt.Sprintf("%s: the configuration says datacentre %q, the cluster began with %q", v.Name, seat.Datacentre, v.Datacentre))
-		}
-		if seat.Witness != v.Witness {
-			out = append(out, fmt.Sprintf("%s: the configuration says witness = %v, the cluster began with %v", v.Name, seat.Witness, v.Witness))
-		}
-	}
-	return out
 }

@@ -66,7 +66,7 @@ func (s *sites) onRecord(i Instance, dc string) bool {
 	for _, h := range s.hosts {
 		for k := i + 1; k <= i+4*DefaultAlpha; k++ {
 			v := h.entries[k].Value
-			if w, err := v.Waiver(); err == nil && w == (Waiver{dc, true}) && 2*s.held("", k, v) > len(s.hosts) {
+			if w, err := v.Waiver(); err == nil && w == (Waiver{Datacentre: dc, Waived: true}) && 2*s.held("", k, v) > len(s.hosts) {
 				return true
 			}
 		}

@@ -30,7 +30,7 @@ func newSoloOf(t *testing.T, seats []SeatConfig, r Restored) *solo {
 }
 
 // waiveB is an entry that lets datacentre b go, waivedB what it leads to in instance i.
-var waiveB = WaiverValue(Waiver{"b", true})
+var waiveB = WaiverValue(Waiver{Datacentre: "b", Waived: true})
 
 func waivedB(i Instance) Setting { return Setting{At: i, Waived: []string{"b"}} }
 
@@ -73,7 +73,7 @@ func TestWaive_CountsForWhatWaitsBeforeIt(t *testing.T) {
 	require.Zero(t, s.n.Commit(), "one durable copy is no record")
 	s.synced()
 	require.Equal(t, Instance(2), s.n.Commit())
-	require.Equal(t, []Outcome{{7, ""}}, s.eff.Outcomes)
+	require.Equal(t, []Outcome{{Ticket: 7, Reason: ""}}, s.eff.Outcomes)
 	require.Contains(t, s.eff.Append, Record{Kind: RecordSetting, Bytes: EncodeSetting(nil, waivedB(2))})
 	require.Equal(t, waivedB(2), s.n.Setting())
 }
@@ -92,9 +92,9 @@ func TestWaive_IsSaidOnce(t *testing.T) {
 	require.Nil(t, sent[*Accept](s.eff.Send), "it is on its way")
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 2})
 	s.synced()
-	require.Equal(t, []Outcome{{7, ""}, {8, ""}}, s.eff.Outcomes)
+	require.Equal(t, []Outcome{{Ticket: 7, Reason: ""}, {Ticket: 8, Reason: ""}}, s.eff.Outcomes)
 	s.step(Waive{Datacentre: "b", Waived: true, Ticket: 9})
-	require.Equal(t, []Outcome{{9, ""}}, s.eff.Outcomes, "nothing to do is done")
+	require.Equal(t, []Outcome{{Ticket: 9, Reason: ""}}, s.eff.Outcomes, "nothing to do is done")
 	require.Empty(t, s.eff.Append)
 }
 
@@ -155,7 +155,7 @@ func TestRestore_TheSiteIsAskedForFromItsOwnEntryOn(t *testing.T) {
 	require.Equal(t, Instance(11), s.n.Commit(), "what was proposed before it needs no vote of b")
 	require.Empty(t, s.eff.Outcomes)
 	s.hear(2, &Accepted{B: b, Through: 12, Commit: 9})
-	require.Equal(t, []Outcome{{7, ""}}, s.eff.Outcomes, "done says: b holds everything up to here")
+	require.Equal(t, []Outcome{{Ticket: 7, Reason: ""}}, s.eff.Outcomes, "done says: b holds everything up to here")
 	require.Equal(t, Setting{At: 12}, s.n.Setting())
 	s.step(Propose{Ticket: 2, Value: val("after")})
 	s.hear(1, &Accepted{B: b, Through: 13, Commit: 12})
@@ -193,7 +193,7 @@ func TestWaive_FitsBehindAFullWindow(t *testing.T) {
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 2*DefaultAlpha + 1})
 	require.Equal(t, Instance(2*DefaultAlpha+1), s.n.Commit())
-	require.Equal(t, []Outcome{{7, ""}}, s.eff.Outcomes)
+	require.Equal(t, []Outcome{{Ticket: 7, Reason: ""}}, s.eff.Outcomes)
 	require.Equal(t, Instance(2*DefaultAlpha+2), s.n.pro.barrier)
 	require.Equal(t, BarrierValue(s.n.Ballot()), s.n.acc.at(s.n.pro.barrier).value)
 
@@ -238,7 +238,7 @@ func TestWaive_RefusedWithTheReason(t *testing.T) {
 	s := leadAlone(t, Restored{})
 	s.step(Waive{Datacentre: "b", Waived: true, Ticket: 7})
 	s.step(DropMaster{})
-	require.Contains(t, s.eff.Outcomes, Outcome{7, ReasonUnsettled})
+	require.Contains(t, s.eff.Outcomes, Outcome{Ticket: 7, Reason: ReasonUnsettled})
 	s.lead().step(DropMaster{})
 	require.Empty(t, s.eff.Outcomes, "it is told once")
 }
@@ -303,14 +303,14 @@ func TestSetting_OfAllDatacentresFits(t *testing.T) {
 }
 
 func TestSetting_AWaiverChangesOneDatacentreAndLeavesTheOthers(t *testing.T) {
-	s := Setting{}.After(1, Waiver{"b", true}).After(2, Waiver{"c", true}).After(5, Waiver{"a", true})
+	s := Setting{}.After(1, Waiver{Datacentre: "b", Waived: true}).After(2, Waiver{Datacentre: "c", Waived: true}).After(5, Waiver{Datacentre: "a", Waived: true})
 	require.Equal(t, Setting{At: 5, Waived: []string{"a", "b", "c"}}, s)
-	require.Equal(t, Setting{At: 6, Waived: []string{"a", "c"}}, s.After(6, Waiver{"b", false}))
-	require.Equal(t, Setting{At: 6, Waived: []string{"a", "b", "c"}}, s.After(6, Waiver{"b", true}), "once is enough")
-	require.Equal(t, s, s.After(5, Waiver{"b", false}), "it is in there already")
+	require.Equal(t, Setting{At: 6, Waived: []string{"a", "c"}}, s.After(6, Waiver{Datacentre: "b", Waived: false}))
+	require.Equal(t, Setting{At: 6, Waived: []string{"a", "b", "c"}}, s.After(6, Waiver{Datacentre: "b", Waived: true}), "once is enough")
+	require.Equal(t, s, s.After(5, Waiver{Datacentre: "b", Waived: false}), "it is in there already")
 
 	encoded := EncodeSetting(nil, s)
-	require.Equal(t, EncodeSetting(nil, Setting{At: 6, Waived: []string{"a", "c"}}), SettingAfter(encoded, 6, WaiverValue(Waiver{"b", false})))
+	require.Equal(t, EncodeSetting(nil, Setting{At: 6, Waived: []string{"a", "c"}}), SettingAfter(encoded, 6, WaiverValue(Waiver{Datacentre: "b", Waived: false})))
 	for _, v := range []Value{nil, val("x"), {KindLocality}, {KindLocality, 1, 1}, waiveB[:len(waiveB)-1], append(slices.Clone(waiveB), 0)} {
 		_, err := v.Waiver()
 		require.Error(t, err, "%v", v)
@@ -321,7 +321,7 @@ func TestSetting_AWaiverChangesOneDatacentreAndLeavesTheOthers(t *testing.T) {
 // TestWaive_WordsOfSeveralBallotsAllCount: what a new master proposes again may come from
 // masters that didn't know of each other's words. Each says what it says.
 func TestWaive_WordsOfSeveralBallotsAllCount(t *testing.T) {
-	s := newSoloOf(t, twoSites(), Restored{}).lead(Entry{1, b2, waiveB}, Entry{2, b1, WaiverValue(Waiver{"a", true})}, Entry{3, b1, WaiverValue(Waiver{"a", false})})
+	s := newSoloOf(t, twoSites(), Restored{}).lead(Entry{1, b2, waiveB}, Entry{2, b1, WaiverValue(Waiver{Datacentre: "a", Waived: true})}, Entry{3, b1, WaiverValue(Waiver{Datacentre: "a", Waived: false})})
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 4})
 	require.Equal(t, Instance(4), s.n.Commit())
@@ -478,7 +478,7 @@ func TestConversation_ALostSite(t *testing.T) {
 	c.run(500 * time.Millisecond)
 	c.step(m, Waive{Datacentre: "b", Ticket: 6})
 	c.run(20 * time.Millisecond)
-	require.Equal(t, []Outcome{{5, ""}, {6, ""}}, m.ended)
+	require.Equal(t, []Outcome{{Ticket: 5, Reason: ""}, {Ticket: 6, Reason: ""}}, m.ended)
 	require.Equal(t, at+4, c.hosts[2].applied)
 	golden(t, "a-lost-site", out.String())
 }

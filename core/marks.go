@@ -37,7 +37,7 @@ func (k MarkKind) String() string {
 // MarkReport is a mark of the master's and the data nodes known to have the same.
 type MarkReport struct {
 	Mark
-	Agree SeatSet
+	Agree SeatSet // by their places in the list of voters
 }
 
 // Verdict is what the comparison of marks says of this node.
@@ -154,12 +154,12 @@ func (n *Node) markReports() []MarkReport {
 		newest := max(0, len(kept)-toldMarks)
 		for k := newest - 1; k >= 0; k-- {
 			if len(kept[k].differ) > 0 {
-				out = append(out, MarkReport{kept[k].Mark, kept[k].agree})
+				out = append(out, MarkReport{kept[k].Mark, n.ranks(kept[k].agree)})
 				break
 			}
 		}
 		for _, m := range kept[newest:] {
-			out = append(out, MarkReport{m.Mark, m.agree})
+			out = append(out, MarkReport{m.Mark, n.ranks(m.agree)})
 		}
 	}
 	return out
@@ -173,9 +173,9 @@ func (n *Node) onReports(from Seat, reports []MarkReport) {
 		if own == nil {
 			continue
 		}
-		for seat := range Seat(len(n.cfg.Seats)) {
-			if r.Agree.Has(seat) {
-				own.note(seat, r.Sum, n.cfg.Self)
+		for rank, v := range n.mem.Voters {
+			if r.Agree.Has(Seat(rank)) {
+				own.note(n.SeatOf(v.Name), r.Sum, n.cfg.Self)
 			}
 		}
 		n.judge(own)
@@ -254,13 +254,7 @@ func (n *Node) judge(m *ownMark) {
 	k, data := m.Kind.index(), Majority(n.id.voters)
 	switch {
 	case data.Met(m.agree):
-		n.mrk.verified[k] = max(n.mrk.verified[k], m.Instance)
-		if n.mrk.doubt[k] <= n.mrk.verified[k] {
-			n.mrk.doubt[k] = 0
-		}
-		if n.mrk.verdict == VerdictUnverified && n.mrk.doubt == [markKinds]Instance{} {
-			n.mrk.verdict = VerdictNone
-		}
+		n.verify(m)
 	case m.Instance <= n.mrk.verified[k] || len(m.differ) == 0:
 	case m.majorityElse(data):
 		n.mrk.reason = fmt.Sprintf("%v at %d: this node has %x, a majority has %x", m.Kind, m.Instance, m.Sum[:4], m.differ[0].sum[:4])
@@ -273,6 +267,18 @@ func (n *Node) judge(m *ownMark) {
 			n.mrk.verdict = VerdictUnverified
 			n.mrk.pointAt = n.now.Add(n.cfg.LeasePeriod / 5)
 		}
+	}
+}
+
+// verify takes in that a majority has a mark of this node: doubts up to there are over.
+func (n *Node) verify(m *ownMark) {
+	k := m.Kind.index()
+	n.mrk.verified[k] = max(n.mrk.verified[k], m.Instance)
+	if n.mrk.doubt[k] <= n.mrk.verified[k] {
+		n.mrk.doubt[k] = 0
+	}
+	if n.mrk.verdict == VerdictUnverified && n.mrk.doubt == [markKinds]Instance{} {
+		n.mrk.verdict = VerdictNone
 	}
 }
 
@@ -293,6 +299,64 @@ func (n *Node) forgetMarks() {
 	n.mrk = marks{compared: n.mrk.compared, reason: n.mrk.reason}
 }
 
+// forgetMarksOf drops what the voter that had a seat said.
+func (n *Node) forgetMarksOf(seat Seat) {
+	for _, kept := range n.mrk.kept {
+		for k := range kept {
+			kept[k].agree &^= SeatSet(0).With(seat)
+			kept[k].differ = slices.DeleteFunc(slices.Clone(kept[k].differ), func(d seatSum) bool { return d.seat == seat })
+		}
+	}
+}
+
+// judgeAnew ends a doubt that nobody is left to end: an only voter compares with nobody.
+func (n *Node) judgeAnew() {
+	if n.mrk.verdict == VerdictUnverified && n.id.voters == SeatSet(0).With(n.cfg.Self) {
+		n.mrk.verdict, n.mrk.doubt = VerdictNone, [markKinds]Instance{}
+	}
+}
+
+// agreedMarks are the newest marks of each kind on which a majority agrees with this node.
+func (n *Node) agreedMarks() (out []Mark) {
+	for _, kept := range n.mrk.kept {
+		for k, told := len(kept)-1, 0; k >= 0 && told < toldMarks; k-- {
+			if n.electorate().Met(kept[k].agree) {
+				out, told = append(out, kept[k].Mark), told+1
+			}
+		}
+	}
+	return out
+}
+
+// onAgreedMarks is how a node without a vote is judged: by marks that a majority has.
+func (n *Node) onAgreedMarks(marks []Mark) {
+	for _, m := range marks {
+		switch own := n.ownMark(m.Kind, m.Instance); {
+		case own == nil || m.Instance <= n.mrk.verified[m.Kind.index()]:
+		case own.Sum == m.Sum:
+			n.mrk.compared[m.Kind.index()]++
+			n.verify(own)
+		default:
+			n.mrk.reason = fmt.Sprintf("%v at %d: this node has %x, a majority has %x", m.Kind, m.Instance, own.Sum[:4], m.Sum[:4])
+			n.goAstray()
+		}
+	}
+}
+
+// digestAgrees reports whether another node's marks show the contents that a majority has, and
+// none of them differs from this node's.
+func (n *Node) digestAgrees(marks []Mark) (agrees bool) {
+	for _, m := range marks {
+		if own := n.ownMark(m.Kind, m.Instance); own != nil {
+			if own.Sum != m.Sum {
+				return false
+			}
+			agrees = agrees || m.Kind == MarkContent && n.electorate().Met(own.agree)
+		}
+	}
+	return agrees
+}
+
 // maxPoints is after how many freeze points a master that is still in doubt lets others lead.
 const maxPoints = 6
 
@@ -300,7 +364,7 @@ const maxPoints = 6
 // without updates there would be no further mark, and no way out. Only with the master the
 // others compare; so if it doesn't hear enough of them, somebody else may.
 func (n *Node) tickDoubt() {
-	if n.mrk.verdict != VerdictUnverified || n.now < n.mrk.pointAt || n.lrn.commit < n.pro.barrier || len(n.pro.props) > 0 {
+	if n.mrk.verdict != VerdictUnverified || n.now < n.mrk.pointAt || n.lrn.commit < n.pro.barrier || len(n.pro.props) > 0 || n.changing() {
 		return
 	}
 	if n.mrk.points++; n.mrk.points > maxPoints && !n.onlyStander() {

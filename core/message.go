@@ -31,23 +31,27 @@ const (
 	KindSnapshotOffer
 	KindSnapshotFetch
 	KindSnapshotChunk
+	KindReport
+	KindReportReply
 	kindEnd
 )
 
 // Envelope is a message with everything that identifies its two ends. A frame
 // whose identities don't match is answered with Identity and otherwise ignored.
 type Envelope struct {
-	From, To Seat
+	From, To Seat        // in the table of the node that has the envelope: hosts translate by name
 	Cluster  Incarnation // zero while the sender is blank
 	FromInc  Incarnation // the sender's TLog directory
 	ToInc    Incarnation // the addressee's as far as the sender knows; zero: unknown
+	// Epoch is that of the sender's membership. Promises, votes and grants count only within one.
+	Epoch Instance
 	// Version is the one that it is written in, which both ends speak; 0: OldestVersion.
 	Version byte
 	Msg     Message
 }
 
 type (
-	// Probe asks "who are you?". Only Probe, Identity, Fetch, Entries and the
+	// Probe asks "who are you?". Only Probe, Identity, Report, Fetch, Entries and the
 	// Snapshot messages pass between nodes that don't share a membership yet.
 	// Life tells the asker's process from those before it.
 	Probe struct{ Life uint64 }
@@ -60,9 +64,10 @@ type (
 		Blank   bool
 		Voters  uint64
 		Genesis *Genesis
-		Adopted SeatSet
+		Adopted SeatSet // by the seats that the genesis gives
 		Life    uint64
 		Acked   Acknowledged
+		AckedBy MemberID // under which the asker acknowledged it; 0: not said
 	}
 
 	// Ask asks, before any durable effect, whether the addressee would promise
@@ -172,6 +177,23 @@ type (
 		Commit Instance
 	}
 
+	// Report tells the voters how far a node without a vote is (admission.go). A voter sends one
+	// when it enters an epoch, and while the log has another address for it.
+	Report struct {
+		Applied Instance
+		VoidID  MemberID // it has forgotten the promises of member ids up to this one
+		Damaged bool     // its log is: it could not vote yet
+		MayLead bool     // by its own configuration
+		Address string
+		Marks   []Mark
+	}
+
+	// ReportReply is a master's answer: its commit index, and marks that a majority agrees on.
+	ReportReply struct {
+		Commit Instance
+		Marks  []Mark
+	}
+
 	// SnapshotOffer answers a Fetch of what the sender's log holds no more: it has
 	// a checkpoint at Instance instead.
 	SnapshotOffer struct {
@@ -210,7 +232,7 @@ const (
 	RefusedQuarantine                    // just restarted: honours grants it may have forgotten
 	RefusedNotVoter                      // not a voter of this cluster
 	RefusedDamaged                       // its log is damaged: it votes for nothing until it has learned what is gone
-	RefusedForgotten                     // its disk is an older copy of itself: it votes for nothing any more
+	RefusedForgotten                     // its disk is an older copy of itself: it waits for a new member id
 )
 
 // Kind implements Message.
@@ -231,6 +253,8 @@ func (*Fetch) Kind() MessageKind          { return KindFetch }
 func (*Entries) Kind() MessageKind        { return KindEntries }
 func (*Release) Kind() MessageKind        { return KindRelease }
 func (*StandNow) Kind() MessageKind       { return KindStandNow }
+func (*Report) Kind() MessageKind         { return KindReport }
+func (*ReportReply) Kind() MessageKind    { return KindReportReply }
 func (*SnapshotOffer) Kind() MessageKind  { return KindSnapshotOffer }
 func (*SnapshotFetch) Kind() MessageKind  { return KindSnapshotFetch }
 func (*SnapshotChunk) Kind() MessageKind  { return KindSnapshotChunk }

@@ -14,6 +14,7 @@ type Node struct {
 	rng rng
 
 	id  identity
+	mem members
 	acc acceptor
 	pro proposer
 	lrn learner
@@ -39,13 +40,15 @@ func New(cfg Config, r Restored, now Instant) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{cfg: cfg, rng: newRNG(cfg.Seed), now: now, drop: map[string]uint64{}}
+	n.lrn = learner{commit: r.Commit, applied: r.Applied, peers: make([]peer, len(cfg.Seats)), source: NoSeat, fetchUntil: Never}
+	n.mem.file, n.mem.reportAt = cfg.Seats, now
 	if err := n.restoreIdentity(r); err != nil {
 		return nil, err
 	}
 	n.acc.restore(r)
+	n.restoreVoidID(r)
 	n.restoreDamage(r)
 	n.log.restore(r)
-	n.lrn = learner{commit: r.Commit, applied: r.Applied, peers: make([]peer, len(cfg.Seats)), source: NoSeat, fetchUntil: Never}
 	n.pro.role = n.restingRole()
 	n.pro.master = NoSeat
 	n.lse.start(now, r)
@@ -96,6 +99,7 @@ func (n *Node) Step(now Instant, in Input) *Effects {
 	default:
 		n.onAdmin(in)
 	}
+	n.followMembership()
 	n.onTimers()
 	n.finish()
 	return &n.eff
@@ -109,6 +113,12 @@ func (n *Node) onAdmin(in Input) {
 		n.onHandOver(in)
 	case Waive:
 		n.onWaive(in)
+	case ChangeMembers:
+		n.onChangeMembers(in)
+	case Meet:
+		if (Member{Name: in.Name}).wellFormed() {
+			n.meet(in.Name)
+		}
 	case Marks:
 		n.onMarks(in.Marks)
 	case Installing:
@@ -145,7 +155,7 @@ func (e *Effects) reset() {
 	e.Send, e.SendAfterSync = e.Send[:0], e.SendAfterSync[:0]
 	e.Failed, e.Proposed, e.Feed = e.Failed[:0], e.Proposed[:0], e.Feed[:0]
 	e.Install, e.Relay, e.Outcomes = e.Install[:0], e.Relay[:0], e.Outcomes[:0]
-	e.Trace = e.Trace[:0]
+	e.Trace, e.PeersChanged = e.Trace[:0], false
 }
 
 // onTimers does everything that is due. Each timer is looked at on every Step,
@@ -153,8 +163,10 @@ func (e *Effects) reset() {
 func (n *Node) onTimers() {
 	n.tickIdentity()
 	n.tickLearner()
+	n.tickReport()
 	switch n.pro.role {
 	case RoleBlank, RoleLearner:
+		n.tickFarewell()
 	case RoleFollower:
 		n.tickFollower()
 	case RoleAsking, RoleCandidate:
@@ -170,12 +182,13 @@ func (n *Node) onTimers() {
 
 // nextWake is the earliest timer that is still to come.
 func (n *Node) nextWake() Instant {
-	wake := min(n.id.probeAt, n.lrn.fetchUntil)
+	wake := min(n.id.probeAt, n.lrn.fetchUntil, n.reportWake())
 	if len(n.pro.left) > 0 && n.pro.role != RoleMaster {
 		wake = min(wake, n.pro.leftUntil)
 	}
 	switch n.pro.role {
 	case RoleBlank, RoleLearner:
+		wake = min(wake, n.farewellWake())
 	case RoleFollower:
 		wake = min(wake, n.followerWake())
 	case RoleAsking, RoleCandidate:

@@ -31,7 +31,7 @@ func (c *Config) standers(voters SeatSet) SeatSet {
 	return s
 }
 
-func (n *Node) standers() SeatSet { return n.cfg.standers(n.id.voters) }
+func (n *Node) standers() SeatSet { return n.cfg.standers(n.id.voters &^ n.mem.witnesses) }
 
 // onlyStander reports whether nobody but this node may ever lead: it needn't keep
 // away for anybody.
@@ -43,7 +43,7 @@ func (n *Node) able() bool { return !n.lrn.installing && n.eligible() }
 // eligible is able without regard to a snapshot that is being installed.
 func (n *Node) eligible() bool {
 	return n.standers().Has(n.cfg.Self) && n.id.member != 0 && n.id.allAdopted() && n.votes() &&
-		!n.lrn.rebuilding && n.Verdict() != VerdictDiverged
+		n.lrn.commit+1 >= n.mem.Epoch && !n.lrn.rebuilding && n.Verdict() != VerdictDiverged
 }
 
 // fitness is what a follower knows about its own readiness to lead.

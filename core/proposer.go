@@ -27,6 +27,7 @@ type proposer struct {
 
 	heirs []heir   // by seat, while master: who could take over
 	hand  handOver // under way
+	admit admissions
 }
 
 // proposal is one instance in flight.
@@ -49,22 +50,32 @@ func (p *proposer) check(commit Instance) {
 }
 
 // Room says how many values may be proposed now: 0 unless this node is a master
-// past its barrier, not about to hand over, with less than a window in flight.
+// past its barrier, not about to hand over or change voters, with less than a window in flight.
 func (n *Node) Room() int {
-	if n.pro.role != RoleMaster || n.lrn.commit < n.pro.barrier || n.pro.hand.on {
-		return 0
-	}
-	if !n.trusted() {
+	if !n.admitsValues() {
 		return 0
 	}
 	window := n.pro.pace.window()
 	return max(0, min(window, int(n.alpha()))-len(n.pro.props))
 }
 
+// admitsValues reports whether this node is a master that takes new values at all.
+func (n *Node) admitsValues() bool {
+	return n.pro.role == RoleMaster && n.lrn.commit >= n.pro.barrier && !n.pro.hand.on && !n.changing() && n.trusted()
+}
+
+// nextInstance is the one that a master proposes next.
+func (n *Node) nextInstance() Instance { return n.lrn.commit + Instance(len(n.pro.props)) + 1 }
+
+// inFlight reports whether a master has proposed a value of a kind that is not chosen yet.
+func (n *Node) inFlight(kind byte) bool {
+	return slices.ContainsFunc(n.acc.held[:len(n.pro.props)], func(e heldEntry) bool { return e.value.Kind() == kind })
+}
+
 // Fits says whether a value of so many bytes may be proposed beside those in flight;
 // beside none any may.
 func (n *Node) Fits(bytes int) bool {
-	return n.acc.fits(n.lrn.commit+Instance(len(n.pro.props))+1, bytes, n.cfg.FlightBytes)
+	return n.acc.fits(n.nextInstance(), bytes, n.cfg.FlightBytes)
 }
 
 // onPropose proposes a client's value in the next instance (spec: Propose).
@@ -80,7 +91,10 @@ func (n *Node) onPropose(in Propose) {
 
 // proposeNext accepts v for the next instance on this node; the caller sends it.
 func (n *Node) proposeNext(v Value, t Ticket) Instance {
-	i := n.lrn.commit + Instance(len(n.pro.props)) + 1
+	i := n.nextInstance()
+	if i > n.proposable() {
+		assertf("proposing instance %d, with voters that are known through %d", i, n.proposable())
+	}
 	n.hold(i, n.pro.ballot, v)
 	if v.Kind() == KindLocality {
 		n.loc.last = i
@@ -120,7 +134,7 @@ func (n *Node) becomeMaster() {
 	n.pro.first = n.lrn.commit + 1
 	n.pro.barrier = n.lrn.commit + Instance(len(reported)) + 1
 	n.pro.again = append(reported, Entry{Value: BarrierValue(n.pro.ballot)})
-	n.pro.pace = pace{}
+	n.pro.pace, n.pro.admit = pace{}, admissions{since: n.now, freezeAt: n.now, due: true}
 	n.pro.heirs, n.pro.hand = make([]heir, len(n.cfg.Seats)), handOver{}
 	n.els.fit = fitness{since: Never, vain: n.els.fit.vain}
 	n.pro.noticeAt, n.mrk.points = Never, 0
@@ -133,7 +147,7 @@ func (n *Node) becomeMaster() {
 
 // proposeAgain proposes what the election left to do, within the window alpha.
 func (n *Node) proposeAgain() {
-	from := n.lrn.commit + Instance(len(n.pro.props)) + 1
+	from := n.nextInstance()
 	var values []Value
 	for len(n.pro.again) > 0 && n.mayPropose() {
 		e := n.pro.again[0]
@@ -141,6 +155,11 @@ func (n *Node) proposeAgain() {
 		n.proposeNext(e.Value, n.reclaim(e))
 		values = append(values, e.Value)
 	}
+	n.sendProposed(from, values)
+}
+
+// sendProposed sends what was just proposed from an instance on, if anything.
+func (n *Node) sendProposed(from Instance, values []Value) {
 	if len(values) > 0 {
 		n.broadcast(&Accept{B: n.pro.ballot, First: n.pro.first, Commit: n.lrn.commit, From: from, Values: values})
 		n.pro.noticeAt = Never
@@ -270,7 +289,7 @@ func (n *Node) leaveBallot() {
 	}
 	n.pro.props, n.pro.again = n.pro.props[:0], nil
 	n.pro.first, n.pro.barrier, n.pro.noticeAt = 0, 0, Never
-	n.pro.lift = lift{}
+	n.pro.lift, n.pro.admit = lift{}, admissions{}
 	n.endHandOver("this node stopped leading before it could hand over")
 	n.pro.heirs, n.pro.hand = nil, handOver{}
 	n.unsettled()

@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"math/bits"
+	"slices"
 )
 
 // Quorum is a rule about which sets of seats suffice: a majority of the voters
@@ -70,10 +71,12 @@ func CheckIntersect(a, b Quorum) error {
 // everything waived; it meets every set that granted a lease, and every other election.
 // Between these two extremes lie all waivers, so their quorums intersect as well.
 func (g *Genesis) checkQuorums(voters SeatSet) error {
+	m := g.Membership()
+	seatOf := func(name string) Seat { return g.Voters[slices.Index(namesOf(m.Voters), name)].Seat }
 	electorate := Majority(voters)
 	for _, updates := range []Quorum{
-		g.updateQuorum(voters, func(string) bool { return false }),
-		g.updateQuorum(voters, func(string) bool { return true }),
+		m.updateQuorum(g.Rule, nil, seatOf),
+		m.updateQuorum(g.Rule, m.Datacentres(), seatOf),
 		electorate, // leases
 	} {
 		if err := CheckIntersect(electorate, updates); err != nil {

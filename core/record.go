@@ -22,9 +22,10 @@ const (
 	RecordAccepted RecordKind = 1 // Instance, Ballot, Bytes = Value
 	RecordGenesis  RecordKind = 2 // Bytes = EncodeGenesis
 	RecordAdopted  RecordKind = 3 // Bytes = SeatSet, 8 bytes little endian
-	RecordSetting  RecordKind = 4 // Bytes = the locality setting; the newest counts
+	RecordSetting  RecordKind = 4 // Bytes = EncodeSetting; the newest counts
 	// RecordForgotten: this disk is an older copy of itself. Promises that were made and
-	// entries above Instance that were held are gone, and it never votes again.
+	// entries above Instance that were held are gone. It never votes again under a member id
+	// up to Ballot.Member; 0: under the one that the genesis gave it.
 	RecordForgotten RecordKind = 130
 	// RecordHealed: damage may have taken entries above Instance, and everything through
 	// the highest of them is chosen and held again. A log forgets that damage.
@@ -63,8 +64,9 @@ type Restored struct {
 	// Reach is the highest instance that is known to have been accepted here, also behind
 	// damage, where Entries end.
 	Reach Instance
-	// Forgotten: there is a RecordForgotten.
-	Forgotten bool
+	// Forgotten: there is a RecordForgotten. ForgottenID is the highest member id in any.
+	Forgotten   bool
+	ForgottenID MemberID
 }
 
 // Unknown says that at Instance an entry in a ballot up to Ballot may have been

@@ -7,13 +7,17 @@ import (
 )
 
 // Setting is what the control entries of the log come to, in its order: which datacentres
-// the locality rule leaves out (locality.go), and the version that the cluster was raised to
+// the locality rule leaves out (locality.go), the members (membership.go), and the version that the cluster was raised to
 // (version.go). The zero Setting leaves none out, and raises nothing.
 type Setting struct {
 	At      Instance // of the newest entry in it
 	Waived  []string // datacentres, ascending
 	Version byte     // 0: that with which the cluster began
 	Since   Instance // of the entry that brought Version
+	// Provisional are those of Waived that a master waived for a lost disk: they count again
+	// with their next voter.
+	Provisional []string
+	Members     Membership // zero: those of the genesis
 }
 
 // Waiver is an operator's order about one datacentre, and what an entry of KindLocality
@@ -22,6 +26,8 @@ type Setting struct {
 type Waiver struct {
 	Datacentre string
 	Waived     bool // false: it counts again
+	// Provisional: a master's own, for a lost disk. It never overrides an operator's waiver.
+	Provisional bool
 }
 
 // MaxDatacentreBytes bounds the name of a datacentre, so that a setting which
@@ -31,7 +37,7 @@ const MaxDatacentreBytes = 60
 // Versions of the encodings. A setting is written in the lowest that says it all; later
 // ones begin like version 2.
 const (
-	settingVersion = 2
+	settingVersion = 3
 	waiverVersion  = 2 // 1 was a whole setting
 )
 
@@ -44,17 +50,65 @@ func (s Setting) After(i Instance, w Waiver) Setting {
 	if i <= s.At {
 		return s
 	}
-	next := Setting{At: i, Version: s.Version, Since: s.Since}
-	for _, dc := range s.Waived {
-		if dc != w.Datacentre {
-			next.Waived = append(next.Waived, dc)
+	s = s.reaching(i)
+	dc := w.Datacentre
+	if w.Provisional && s.Has(dc) && !slices.Contains(s.Provisional, dc) {
+		return s
+	}
+	s.Waived, s.Provisional = marked(s.Waived, dc, w.Waived), marked(s.Provisional, dc, w.Waived && w.Provisional)
+	return s
+}
+
+// marked returns a copy of ascending names with a name in it, or without.
+func marked(names []string, name string, in bool) (out []string) {
+	for _, other := range names {
+		if other != name {
+			out = append(out, other)
 		}
 	}
-	if w.Waived {
-		next.Waived = append(next.Waived, w.Datacentre)
-		slices.Sort(next.Waived)
+	if in {
+		out = append(out, name)
+		slices.Sort(out)
 	}
-	return next
+	return out
+}
+
+// InForce returns the setting by which instance i, above s.At, is decided. At a boundary the
+// waiver of a datacentre ends with its last voter, or a later one of that name would begin
+// waived; a provisional one ends with a new voter there.
+func (s Setting) InForce(i Instance) Setting {
+	c := s.Members.Change
+	if !c.dueAt(i) {
+		return s
+	}
+	s.Members = s.Members.after(c)
+	for _, dc := range s.Waived {
+		gone := !slices.Contains(s.Members.Datacentres(), dc)
+		if gone || dc == c.In.Datacentre && slices.Contains(s.Provisional, dc) {
+			s.Waived, s.Provisional = marked(s.Waived, dc, false), marked(s.Provisional, dc, false)
+		}
+	}
+	return s
+}
+
+// reaching returns s as the entry in instance i finds it.
+func (s Setting) reaching(i Instance) Setting {
+	s = s.InForce(i)
+	s.At = i
+	return s
+}
+
+// withMembers returns what s comes to with a membership that stands in instance i. That is void
+// unless it was made from the one in force: so there is one change at a time.
+func (s Setting) withMembers(i, base Instance, m Membership) Setting {
+	if i <= s.At {
+		return s
+	}
+	s = s.reaching(i)
+	if old := s.Members; base == old.At && old.Change.From == 0 && m.Epoch == old.Epoch && m.At == i {
+		s.Members = m
+	}
+	return s
 }
 
 // Raised returns what s comes to with the version that stands in instance i. None takes a
@@ -63,7 +117,7 @@ func (s Setting) Raised(i Instance, version byte) Setting {
 	if i <= s.At {
 		return s
 	}
-	s.At = i
+	s = s.reaching(i)
 	if version > s.Version {
 		s.Version, s.Since = version, i
 	}
@@ -78,6 +132,13 @@ func (s Setting) with(i Instance, v Value) (Setting, error) {
 			return s, err
 		}
 		return s.Raised(i, v[1]), nil
+	}
+	if v.Kind() == KindMembers {
+		base, m, err := v.Members()
+		if err != nil {
+			return s, err
+		}
+		return s.withMembers(i, base, m), nil
 	}
 	w, err := v.Waiver()
 	if err != nil {
@@ -95,11 +156,17 @@ func (s Setting) String() string {
 	if s.Version != 0 {
 		waived += fmt.Sprintf(", version %d since instance %d", s.Version, s.Since)
 	}
+	if s.Members.At != 0 {
+		waived += ", " + s.Members.String()
+	}
 	return fmt.Sprintf("waived %s, as of instance %d", waived, s.At)
 }
 
 // String prints the waiver as a command.
 func (w Waiver) String() string {
+	if w.Waived && w.Provisional {
+		return "waive " + w.Datacentre + " while its disk is lost"
+	}
 	if w.Waived {
 		return "waive " + w.Datacentre
 	}
@@ -107,19 +174,37 @@ func (w Waiver) String() string {
 }
 
 // EncodeSetting appends the encoding of s: version u8, from 2 on the cluster's version u8
-// and since when u64, then instance u64, count u8, and the names as u16 + bytes.
+// and since when u64, then instance u64, count u8, and the names as u16 + bytes. From 3 on a u8
+// behind each name says "provisional", and one at the end that a membership follows.
 func EncodeSetting(dst []byte, s Setting) []byte {
-	if s.Version == 0 {
-		dst = append(dst, 1)
-	} else {
-		dst = appendUint64(append(dst, 2, s.Version), uint64(s.Since))
+	version := s.encoding()
+	if dst = append(dst, version); version > 1 {
+		dst = appendUint64(append(dst, s.Version), uint64(s.Since))
 	}
-	dst = appendUint64(dst, uint64(s.At))
-	dst = append(dst, byte(len(s.Waived)))
+	dst = append(appendUint64(dst, uint64(s.At)), byte(len(s.Waived)))
 	for _, dc := range s.Waived {
-		dst = appendString(dst, dc)
+		if dst = appendString(dst, dc); version > 2 {
+			dst = appendBool(dst, slices.Contains(s.Provisional, dc))
+		}
+	}
+	if version > 2 {
+		dst = appendBool(dst, s.Members.At != 0)
+	}
+	if s.Members.At != 0 {
+		dst = appendMembership(dst, &s.Members)
 	}
 	return dst
+}
+
+func (s Setting) encoding() byte {
+	switch {
+	case s.Members.At != 0 || len(s.Provisional) > 0:
+		return 3
+	case s.Version != 0:
+		return 2
+	default:
+		return 1
+	}
 }
 
 // DecodeSetting reads what EncodeSetting wrote. No bytes at all are the zero
@@ -137,14 +222,21 @@ func DecodeSetting(b []byte) (Setting, error) {
 	switch {
 	case version > settingVersion && s.Version > Version:
 		return Setting{}, &NewerError{Cluster: s.Version, Since: s.Since, Speaks: Version}
-	case version == 0 || version > settingVersion || version > 1 && s.Version < 2:
+	case version == 0 || version > settingVersion || s.Version == 1:
 		return Setting{}, fmt.Errorf("core: setting of version %d in a cluster of version %d", version, s.Version)
 	}
 	s.At = d.instance()
 	for range d.u8() {
-		s.Waived = append(s.Waived, d.string())
+		dc := d.string()
+		if s.Waived = append(s.Waived, dc); version > 2 && d.bool() {
+			s.Provisional = append(s.Provisional, dc)
+		}
 	}
-	if d.failed || len(d.b) != 0 || s.At == 0 || s.Since > s.At || s.Version != 0 && s.Since == 0 || !strictlyAscending(s.Waived) {
+	if version > 2 && d.bool() {
+		s.Members = d.membership()
+	}
+	if d.failed || len(d.b) != 0 || version != s.encoding() || s.Members.At > s.At ||
+		s.At == 0 || s.Since > s.At || s.Version != 0 && s.Since == 0 || !strictlyAscending(s.Waived) {
 		return Setting{}, fmt.Errorf("core: malformed locality setting of %d bytes", len(b))
 	}
 	return s, nil
@@ -182,13 +274,16 @@ func SettingAfter(setting []byte, i Instance, v Value) []byte {
 }
 
 // WaiverValue encodes the control entry that puts a waiver on the record: version u8,
-// waived u8, then the name as u16 + bytes.
+// flags u8 (1: waived, 2: provisional), then the name as u16 + bytes.
 func WaiverValue(w Waiver) Value {
-	waived := byte(0)
+	flags := byte(0)
 	if w.Waived {
-		waived = 1
+		flags |= 1
 	}
-	return appendString([]byte{KindLocality, waiverVersion, waived}, w.Datacentre)
+	if w.Provisional {
+		flags |= 2
+	}
+	return appendString([]byte{KindLocality, waiverVersion, flags}, w.Datacentre)
 }
 
 // Waiver reads what WaiverValue wrote. Every other value gives an error.
@@ -200,9 +295,9 @@ func (v Value) Waiver() (Waiver, error) {
 	if version := d.u8(); version != waiverVersion {
 		return Waiver{}, fmt.Errorf("core: waiver of version %d, this node knows %d", version, waiverVersion)
 	}
-	waived := d.u8()
-	w := Waiver{Datacentre: d.string(), Waived: waived == 1}
-	if d.failed || len(d.b) != 0 || waived > 1 || w.Datacentre == "" {
+	flags := d.u8()
+	w := Waiver{Datacentre: d.string(), Waived: flags&1 != 0, Provisional: flags&2 != 0}
+	if d.failed || len(d.b) != 0 || flags > 3 || w.Datacentre == "" {
 		return Waiver{}, fmt.Errorf("core: malformed waiver of %d bytes", len(v))
 	}
 	return w, nil

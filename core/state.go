@@ -55,6 +55,9 @@ func (n *Node) Forget(heirs bool) Position {
 			p.commit = 0
 		}
 		p.acked = Acknowledged{}
+		if n.mem.At == 0 && n.mem.newest == 0 && p.voter != nil {
+			p.asked = Incarnation{} // a voter is believed unasked
+		}
 	}
 	if n.lrn.wanted <= n.lrn.commit {
 		n.lrn.wanted = 0
@@ -145,6 +148,56 @@ func (n *Node) codeState(c *coder) {
 	word(c, &n.lse.round)
 	word(c, &n.lse.heard)
 	n.codeLog(c)
+	n.codeMembers(c)
+}
+
+// codeMembers visits what the setting doesn't tell of members, and seats those that it does.
+func (n *Node) codeMembers(c *coder) {
+	if n.cfg.speaks() >= membersVersion {
+		met := slices.Clone(n.cfg.Seats[len(n.mem.file):])
+		list(c, &met, func(s *SeatConfig) { c.string(&s.Name); c.bool(&s.Learner) })
+		if !c.encode {
+			n.cfg.Seats = slices.Concat(n.mem.file, met)
+		}
+		n.codeAdmissions(c)
+	}
+	if c.failed = c.failed || len(n.lrn.peers) != len(n.cfg.Seats); c.encode || c.failed {
+		return
+	}
+	if n.mem.Membership = (Membership{}); n.id.genesis != nil {
+		n.seatMembers()
+	}
+}
+
+func (n *Node) codeAdmissions(c *coder) {
+	c.string(&n.mem.departed.Name)
+	word(c, &n.mem.departed.ID)
+	c.bytes(n.mem.departed.Incarnation[:])
+	c.instance(&n.mem.newest)
+	c.ballot(&n.mem.resumed)
+	c.bool(&n.pro.admit.due)
+	c.instance(&n.pro.admit.poll.commit)
+	for k := range n.lrn.peers {
+		p := &n.lrn.peers[k]
+		c.string(&p.address)
+		c.instance(&p.epoch)
+		c.bytes(p.asked[:])
+		c.applicant(&p.applicant)
+	}
+}
+
+func (c *coder) applicant(a *applicant) {
+	if c.bytes(a.disk[:]); a.disk.IsZero() {
+		return
+	}
+	c.instance(&a.commit)
+	c.bool(&a.caughtUp)
+	c.instance(&a.Applied)
+	word(c, &a.VoidID)
+	c.bool(&a.Damaged)
+	c.bool(&a.MayLead)
+	c.string(&a.Address)
+	list(c, &a.Marks, func(m *Mark) { c.instance(&m.Instance); word(c, &m.Kind); c.bytes(m.Sum[:]) })
 }
 
 func (n *Node) codeDamage(c *coder) {
@@ -155,7 +208,7 @@ func (n *Node) codeDamage(c *coder) {
 	c.bool(&d.unsure)
 	c.ballot(&d.ballot)
 	c.instance(&d.above)
-	c.bool(&n.acc.forgotten)
+	word(c, &n.acc.voidID)
 }
 
 func (n *Node) codeIdentity(c *coder) {
@@ -252,9 +305,11 @@ func (n *Node) codeTimers(c *coder) {
 		&n.lrn.fetchUntil, &n.els.standAt, &n.els.abstainTo, &n.els.retryAt, &n.els.giveUpAt,
 		&n.els.fit.since, &n.els.giveWay.until, &n.lrn.lag.since,
 		&n.pro.hand.until, &n.pro.hand.pushAt, &n.pro.hand.notBefore, &n.bye.at, &n.bye.until,
-		&n.lse.grantEnd, &n.lse.quietEnd, &n.lse.end, &n.lse.nextAt, &n.lse.mustBy, &n.mrk.pointAt, &n.acc.damage.since, &n.lse.heardEnd, &n.far.nextAt} {
+		&n.lse.grantEnd, &n.lse.quietEnd, &n.lse.end, &n.lse.nextAt, &n.lse.mustBy, &n.mrk.pointAt, &n.acc.damage.since, &n.lse.heardEnd, &n.far.nextAt,
+		&n.mem.reportAt, &n.pro.admit.since, &n.pro.admit.freezeAt, &n.pro.admit.poll.since} {
 		word(c, t)
 	}
+	word(c, &n.pro.admit.freezes)
 	word(c, &n.far.doubled)
 	word(c, &n.els.hurry)
 	word(c, &n.els.giveWay.wait)
@@ -278,6 +333,8 @@ func (n *Node) codeTimers(c *coder) {
 	}
 	for k := range n.lrn.peers {
 		word(c, &n.lrn.peers[k].owes)
+		word(c, &n.lrn.peers[k].voterHeardAt)
+		word(c, &n.lrn.peers[k].applicant.heardAt)
 	}
 }
 
@@ -343,6 +400,12 @@ func (c *coder) value(v *Value) {
 		*v = make(Value, size)
 	}
 	c.bytes(*v)
+}
+
+func (c *coder) string(s *string) {
+	v := Value(*s)
+	c.value(&v)
+	*s = string(v)
 }
 
 func (c *coder) genesis(g **Genesis) {

@@ -73,10 +73,12 @@ func (n *Node) Heard() Instance {
 }
 
 // Waits reports whether requests sent to this node now may be answered soon
-// though it doesn't lead yet: it is raising its ballot for the clients it had.
+// though it doesn't lead yet: it is raising its ballot for the clients it had, or stands again
+// behind a boundary.
 // Not so where others before it got nothing chosen.
 func (n *Node) Waits() bool {
-	return n.pro.role == RoleMaster && n.els.vain == 0 || len(n.pro.left) > 0 && n.now < n.pro.leftUntil
+	return n.pro.role == RoleMaster && n.els.vain == 0 || len(n.pro.left) > 0 && n.now < n.pro.leftUntil ||
+		n.pro.role == RoleCandidate && n.pro.ballot == n.mem.resumed
 }
 
 // RefusedHistory is the reason of Refused for a peer whose directories are of another

@@ -51,11 +51,12 @@ const (
 	ActTake   // one chosen entry of a catch-up
 	ActHeld   // after a restart: one entry above the commit index
 	ActDrop   // a master that gave up drops the grant to itself
+	ActSwitch // the node enters the epoch that begins at Instance
 )
 
 var actionNames = [...]string{"", "Start", "Promise", "Master", "Propose", "Accept", "Sync", "Commit",
 	"Learn", "CatchUp", "LeaseReq", "Grant", "Hold", "StepDown", "Genesis", "Adopt", "Restart",
-	"Install", "Release", "HandOver", "Setting", "Follow", "Take", "Held", "Drop"}
+	"Install", "Release", "HandOver", "Setting", "Follow", "Take", "Held", "Drop", "Switch"}
 
 func (a Action) String() string { return actionNames[a] }
 

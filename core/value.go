@@ -30,7 +30,13 @@ const (
 	// higher. So an entry does the same on every node and at every replay, whatever the
 	// cluster speaks by then.
 	KindBatch2 byte = 6
+	// KindMembers is the next Membership (membership.go).
+	KindMembers byte = 7
+	// KindNoop fills an instance before a boundary (boundary.go); it has no bytes.
+	KindNoop byte = 8
 )
+
+var noop = Value{KindNoop}
 
 // Limits on one instance.
 const (
@@ -78,8 +84,8 @@ func (v Value) Barrier() (b Ballot, ok bool) {
 	return Ballot{Round: binary.LittleEndian.Uint64(v[1:]), Member: MemberID(binary.LittleEndian.Uint32(v[9:]))}, true
 }
 
-// MaxSettingBytes bounds a locality setting.
-const MaxSettingBytes = 1024
+// MaxSettingBytes bounds an encoded Setting, which must fit the store's meta page.
+const MaxSettingBytes = 3800
 
 // CheckpointValue encodes the control entry at which every node freezes.
 func CheckpointValue(serial uint64) Value {
@@ -96,6 +102,11 @@ func (v Value) Kind() byte {
 
 // IsBatch reports whether the value holds updates of clients.
 func (v Value) IsBatch() bool { return v.Kind() == KindBatch || v.Kind() == KindBatch2 }
+
+// Sets reports whether the value is a control entry that a Setting keeps.
+func (v Value) Sets() bool {
+	return v.Kind() == KindLocality || v.Kind() == KindVersion || v.Kind() == KindMembers
+}
 
 var errValue = errors.New("core: malformed value")
 
@@ -124,6 +135,14 @@ func (v Value) Updates() ([][]byte, error) {
 	case KindVersion:
 		if len(v) != 2 || v[1] < 2 {
 			return nil, fmt.Errorf("%w: version in %d bytes", errValue, len(v))
+		}
+		return nil, nil
+	case KindMembers:
+		_, _, err := v.Members()
+		return nil, err
+	case KindNoop:
+		if len(v) != 1 {
+			return nil, fmt.Errorf("%w: no-op of %d bytes", errValue, len(v))
 		}
 		return nil, nil
 	case KindBatch, KindBatch2:

@@ -17,10 +17,11 @@ import "fmt"
 //	1  the first
 //	2  KindVersion, KindBatch2; a genesis may say with which version the cluster began;
 //	   the apply chain has the lengths of what a KindBatch2 gives back, not the bytes
+//	3  members change: KindMembers, KindNoop, provisional waivers, Report, the epoch in envelopes
 const (
 	OldestVersion = Version - 1
 	// Version is the newest that this build speaks.
-	Version byte = 2
+	Version byte = 3
 )
 
 // NewerError says that a cluster has gone on to a version that this build doesn't speak.
@@ -107,7 +108,7 @@ func (n *Node) heardVersion(env *Envelope) {
 // no vote any more. A learner that is heard of holds it back too.
 func (n *Node) raiseVersion() {
 	now, _ := n.Version()
-	if n.cfg.speaks() <= now || n.Room() == 0 || n.versionInFlight() {
+	if n.cfg.speaks() <= now || n.Room() == 0 || n.inFlight(KindVersion) {
 		return
 	}
 	all := n.cfg.speaks()
@@ -117,22 +118,13 @@ func (n *Node) raiseVersion() {
 		case Seat(seat) == n.cfg.Self:
 		case recent:
 			all = min(all, p.spoken.version)
-		case n.id.genesis.VoterSeats().Has(Seat(seat)):
+		case p.voter != nil && !p.voter.Incarnation.IsZero():
 			return
 		}
 	}
 	if all > now {
 		n.proposeAlone(VersionValue(all))
 	}
-}
-
-func (n *Node) versionInFlight() bool {
-	for k := range n.pro.props {
-		if n.acc.held[k].value.Kind() == KindVersion {
-			return true
-		}
-	}
-	return false
 }
 
 // foundedWith is the version with which a cluster begins whose first voters this node has
@@ -155,6 +147,8 @@ func (v Value) Needs() byte {
 	switch {
 	case v.Kind() == KindBatch2:
 		return 2
+	case v.Kind() == KindMembers, v.Kind() == KindNoop, v.Kind() == KindLocality && len(v) > 2 && v[2] > 1:
+		return membersVersion
 	case v.Kind() == KindVersion && len(v) > 1:
 		return max(2, v[1])
 	default:
@@ -172,7 +166,7 @@ func (r *Record) Needs() (version byte, since Instance) {
 	case r.Kind == RecordGenesis && d.u8() > 2:
 		return d.u8(), 0
 	case r.Kind == RecordSetting && d.u8() > 1:
-		return d.u8(), d.instance()
+		return max(d.u8(), min(r.Bytes[0], membersVersion)), d.instance()
 	default:
 		return 1, 0
 	}
@@ -187,6 +181,8 @@ func (e *Envelope) SaidIn(version byte) bool {
 	switch m := e.Msg.(type) {
 	case *Identity:
 		return m.Genesis == nil || m.Genesis.Version <= version
+	case *Report, *ReportReply:
+		return version >= membersVersion
 	case *Accept:
 		for _, v := range m.Values {
 			if v.Needs() > version {

@@ -1,5 +1,7 @@
 package core
 
+import "slices"
+
 // Which nodes vote. Nothing is decided by it: people want to know how many votes are left before
 // the next node fails. A node hears it from refusals and answers; and a node without a vote
 // says so to all others in turn, for a follower asks nobody.
@@ -11,13 +13,14 @@ type Vote uint8
 const (
 	VoteUnheard   Vote = iota // it hasn't said
 	VoteCounts                // it votes
-	VoteNone                  // it never had one: a learner, or the cluster isn't founded
+	VoteNone                  // it has none to lose: a learner, no member, or the cluster isn't founded
 	VoteNewDisk               // its disk isn't the one that was given the vote: wiped, or replaced
 	VoteForgotten             // its disk is an older copy of itself, and has forgotten promises
 	VoteDamaged               // its log is damaged; it votes again when it has learned what is gone
+	VoteRetired               // its disk lost the vote to another, and gets it back by an order only
 )
 
-var voteWords = [...]string{"not heard of", "votes", "learner", "new disk", "older copy of its disk", "damaged log"}
+var voteWords = [...]string{"not heard of", "votes", "learner", "new disk", "older copy of its disk", "damaged log", "replaced disk"}
 
 func (v Vote) String() string { return voteWords[v] }
 
@@ -35,9 +38,11 @@ func (n *Node) Vote() Vote {
 	switch {
 	case n.id.genesis == nil || !n.id.voters.Has(n.cfg.Self):
 		return VoteNone
+	case n.id.member == 0 && slices.Contains(n.mem.Retired, n.cfg.Incarnation):
+		return VoteRetired
 	case n.id.member == 0:
 		return VoteNewDisk
-	case n.acc.forgotten:
+	case n.forgotten():
 		return VoteForgotten
 	case n.acc.damage.any():
 		return VoteDamaged
@@ -75,8 +80,14 @@ func (n *Node) VoteOf(seat Seat) Vote {
 
 // noteVote takes in what a message shows of its sender's vote.
 func (n *Node) noteVote(env *Envelope) {
-	if n.id.genesis == nil || env.Cluster != n.id.genesis.Cluster || env.ToInc != n.cfg.Incarnation {
+	if !n.knowsUs(env) {
 		return
+	}
+	if n.fromVoter(env) {
+		n.lrn.peers[env.From].voterHeardAt = n.now
+		if env.Epoch != n.mem.Epoch { // it may speak of another member id
+			return
+		}
 	}
 	vote := VoteUnheard
 	v := n.voter(env.From)

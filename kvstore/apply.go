@@ -61,7 +61,7 @@ func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []a
 		s.chain.begin(i, 0)
 		s.chain.bytes(v)
 		s.chain.end()
-		if (v.Kind() == core.KindLocality || v.Kind() == core.KindVersion) && err == nil {
+		if v.Sets() && err == nil {
 			setting := core.SettingAfter(s.Setting(), i, v)
 			s.setting.Store(&setting)
 		}

@@ -9,7 +9,7 @@ import (
 
 // admin holds the requests of operators that take a while.
 type admin struct {
-	tickets     map[core.Ticket]any // of HandOver (a *handOver) and Waive
+	tickets     map[core.Ticket]any // of HandOver (a *handOver), Waive and ChangeMembers
 	handOvers   []*handOver         // to be tried again
 	checkpoints []checkpointWait
 	collapse    *collapse
@@ -41,6 +41,33 @@ func (r *Replica) Waive(now core.Instant, datacentre string, waived bool, tag an
 	r.step(now, core.Waive{Datacentre: datacentre, Waived: waived, Ticket: r.ticketFor(tag)})
 }
 
+// ChangeMembers takes the next step towards an order, and answers at once: without an error if it
+// is done, with a *Pending if it is to be repeated, else with why it is refused.
+func (r *Replica) ChangeMembers(now core.Instant, order core.Order, tag any) {
+	r.step(now, core.ChangeMembers{Order: order, Ticket: r.ticketFor(tag)})
+}
+
+// Pending is the answer to an order that is under way.
+type Pending struct{ WaitsFor string }
+
+func (p *Pending) Error() string { return p.WaitsFor }
+
+// Meet returns the seat of a node that speaks to this one, a new seat if neither file nor log
+// has named it; core.NoSeat if that is no name.
+func (r *Replica) Meet(now core.Instant, name string) core.Seat {
+	r.step(now, core.Meet{Name: name})
+	return r.node.SeatOf(name)
+}
+
+// Peers returns the table of seats.
+func (r *Replica) Peers() []core.Peer { return r.node.Peers() }
+
+// seatPeers follows a change of that table, and tells the host.
+func (r *Replica) seatPeers() {
+	r.out.Peers = r.node.Peers()
+	r.upkeep.fed = append(r.upkeep.fed, make([]feeding, len(r.out.Peers)-len(r.upkeep.fed))...)
+}
+
 // ticketFor numbers an administrative request.
 func (r *Replica) ticketFor(tag any) core.Ticket {
 	r.flights.next++
@@ -55,7 +82,9 @@ func (r *Replica) outcome(now core.Instant, o core.Outcome) {
 	}
 	delete(r.admin.tickets, o.Ticket)
 	var err error
-	if o.Reason != "" {
+	if o.Pending {
+		err = &Pending{o.Reason}
+	} else if o.Reason != "" {
 		err = errors.New(o.Reason)
 	}
 	if h, is := tag.(*handOver); is {

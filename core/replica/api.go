@@ -57,6 +57,7 @@ type Output struct {
 	// and gives nothing from here on.
 	Version byte
 	Since   core.Instance
+	Peers   []core.Peer     // the table of seats, at first and whenever it has changed; else nil
 	Send    []core.Envelope // to the peers; consecutive ones to a seat share a frame
 	Jobs    []*Job          // to run, each on a goroutine of its kind, then Finish
 	Answers []Answer

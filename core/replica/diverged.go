@@ -33,7 +33,7 @@ func (r *Replica) checkVerdict() {
 // failed may be anywhere between two instances.
 func (r *Replica) readable() bool {
 	right := r.verdict == core.VerdictNone && !r.rebuilding && r.stopping.why == nil
-	return right && r.applier.applied >= r.shown && !r.cfg.Core.Seats[r.cfg.Core.Self].Witness
+	return right && r.applier.applied >= r.shown && !r.node.Witness(r.cfg.Core.Self)
 }
 
 // tickReset throws the state away as soon as nothing runs.

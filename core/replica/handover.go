@@ -25,12 +25,10 @@ func (r *Replica) Leads() bool { return r.node.Role() == core.RoleMaster }
 func (r *Replica) HandOver(now core.Instant, to string, tag any) {
 	seat := core.NoSeat
 	if to != "" {
-		k := slices.IndexFunc(r.cfg.Core.Seats, func(s core.SeatConfig) bool { return s.Name == to })
-		if k < 0 {
+		if seat = r.node.SeatOf(to); seat == core.NoSeat {
 			r.answer(Answer{Tag: tag, Err: fmt.Errorf("no node is called %q", to)})
 			return
 		}
-		seat = core.Seat(k)
 	}
 	r.tryHandOver(now, &handOver{to: seat, until: now.Add(r.patience()),
 		ended: func(_ core.Instant, err error) { r.answer(Answer{Tag: tag, Err: err}) }})

@@ -104,8 +104,8 @@ func (r *Replica) chunkTries() int {
 // As long as one hasn't, it may be that only the others are dead.
 func (r *Replica) vainRounds() int {
 	peers := 0 // learners are asked for nothing
-	for seat, s := range r.cfg.Core.Seats {
-		if core.Seat(seat) != r.cfg.Core.Self && !s.Learner {
+	for _, seat := range r.node.Voters() {
+		if seat != r.cfg.Core.Self {
 			peers++
 		}
 	}
@@ -239,7 +239,7 @@ func (r *Replica) missChunk(now core.Instant) {
 	in.lost += now.Sub(in.sent)
 	if now >= r.chunkDue() || r.wearies(now) {
 		in.vain++
-		r.giveUpInstall(now, fmt.Sprintf("no answer from %s", r.cfg.Core.Seats[in.from].Name))
+		r.giveUpInstall(now, fmt.Sprintf("no answer from %s", r.node.NameOf(in.from)))
 		return
 	}
 	r.askChunk(now)

@@ -202,7 +202,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r.flights.init()
 	r.applier = applier{commit: node.Commit(), applied: sm.Applied()}
 	r.ckpt.init(sm, now)
-	r.upkeep.fed = make([]feeding, len(cfg.Core.Seats))
+	r.seatPeers()
 	r.upkeep.at, r.space.at = now, now
 	r.inst.deadline, r.congestedSince, r.waitingSince = core.Never, core.Never, core.Never
 	r.admin.tickets = map[core.Ticket]any{}
@@ -332,6 +332,7 @@ func (r *Replica) nextWake() core.Instant {
 }
 
 func (o *Output) reset() {
+	o.Peers = nil
 	clear(o.Send)
 	clear(o.Jobs)
 	clear(o.Answers)
@@ -345,6 +346,9 @@ func (r *Replica) step(now core.Instant, in core.Input) {
 	if len(eff.Append) > 0 || eff.Save {
 		r.log.Append(eff.Append, eff.State, eff.Position)
 		r.appended = eff.Position
+	}
+	if eff.PeersChanged {
+		r.seatPeers()
 	}
 	r.out.Send = append(r.out.Send, eff.Send...)
 	for _, env := range eff.SendAfterSync {
@@ -437,7 +441,7 @@ func (r *Replica) repeats(env *core.Envelope) bool {
 		return false
 	}
 	return slices.ContainsFunc(r.held, func(h heldSend) bool {
-		return h.env.To == env.To && h.env.ToInc == env.ToInc && same(h.env.Msg)
+		return h.env.To == env.To && h.env.ToInc == env.ToInc && h.env.Epoch == env.Epoch && same(h.env.Msg)
 	})
 }
 

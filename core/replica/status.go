@@ -28,9 +28,12 @@ type Status struct {
 	Incarnation core.Incarnation
 	Cluster     core.Incarnation
 	Voter       bool
-	Heard       core.Instance // highest that anybody said is chosen
-	Vote        core.Vote     // of this node
-	Votes       []VoterStatus // what it knows of all voters, itself included; empty until the cluster is founded
+	Heard       core.Instance     // highest that anybody said is chosen
+	Vote        core.Vote         // of this node
+	Votes       []VoterStatus     // what it knows of all voters, itself included; empty until the cluster is founded
+	Members     core.Membership   // as far as this node knows what is chosen
+	Joining     map[string]string // on a master: what each node that is to get a vote waits for
+
 	// Counters since the start.
 	Elections, Batches, Syncs, Updates uint64
 	// ReplayFrom and ReplayThrough are what this start had to execute again.
@@ -79,16 +82,16 @@ func (r *Replica) Status(now core.Instant) Status {
 		Commit: n.Commit(), Applied: r.applier.applied, Last: n.Last(), InFlight: n.InFlight(),
 		Queued: len(r.queue.requests), Patience: n.Patience(), Stays: n.Stays(), Incarnation: r.cfg.Core.Incarnation, Cluster: n.Cluster(), Voter: n.Voter(), Heard: n.Heard(), Vote: n.Vote(),
 		Elections: r.counts.elections, Batches: r.counts.batches, Syncs: r.counts.syncs, Updates: r.counts.updates,
-		Waiting: r.waitingFor(), Refused: map[string]uint64{}}
+		Members: n.Membership(), Joining: n.Joining(), Waiting: r.waitingFor(), Refused: map[string]uint64{}}
 	r.stateStatus(now, &s)
 	if m := n.Master(); m != core.NoSeat {
-		s.Master = r.cfg.Core.Seats[m].Name
+		s.Master = r.node.NameOf(m)
 	}
 	if left := n.LeaseEnd().Sub(now); left > 0 {
 		s.Serving, s.LeaseLeft = true, left
 	}
 	for _, seat := range n.Voters() {
-		s.Votes = append(s.Votes, VoterStatus{r.cfg.Core.Seats[seat].Name, n.VoteOf(seat)})
+		s.Votes = append(s.Votes, VoterStatus{r.node.NameOf(seat), n.VoteOf(seat)})
 	}
 	for reason, count := range n.Refused() { // a copy; order doesn't matter
 		s.Refused[reason] = count
@@ -107,7 +110,7 @@ func (r *Replica) stateStatus(now core.Instant, s *Status) {
 	in := &r.inst
 	s.Install = InstallStatus{Running: in.phase != installIdle, Instance: in.instance, Chunks: in.chunks, Done: in.done, Error: in.error}
 	if s.Install.Running {
-		s.Install.From = r.cfg.Core.Seats[in.from].Name
+		s.Install.From = r.node.NameOf(in.from)
 	}
 	s.Protocol = r.protocolStatus()
 	s.Exports, s.ChunksSent, s.Collapsing = len(r.exports), r.counts.chunks, r.admin.collapse != nil
@@ -124,19 +127,23 @@ func (r *Replica) waitingFor() string {
 	case r.rebuilding:
 		return "the store is behind the log's beginning: a snapshot must come"
 	case r.node.Vote() == core.VoteForgotten:
-		return "this disk is an older copy of itself and has forgotten what it promised: the node learns, and does not vote any more"
+		return "this disk is an older copy of itself and has forgotten what it promised: the node learns, and then votes again by itself"
+	case r.node.Vote() == core.VoteRetired:
+		return "another disk has taken this one's vote: the node only learns. If the other is gone: arakoon member promote " + r.cfg.nodeName()
 	case r.node.Vote() == core.VoteDamaged:
 		return "the log is damaged: the node votes again when it has learned from the others what is gone"
 	case r.node.Exhausted():
 		return "no ballot is left in which this node could be elected: move the data to a new cluster"
 	case r.node.Role() == core.RoleBlank && r.cfg.Core.Existing != "":
 		return "this node's log directory is empty, though cluster_incarnation says that the cluster exists: look whether its disk is mounted. It joins as soon as a node that has the data is up"
+	case r.node.Role() == core.RoleBlank && r.node.Commit() > 0:
+		return "this node has a store and an empty log directory: look whether that disk is mounted. It joins as soon as a node of the store's cluster is up"
 	case r.node.Role() == core.RoleBlank && missing != "":
 		return "first boot: waiting to hear from " + missing
 	case r.node.Role() == core.RoleBlank:
 		return "first boot: waiting for the first voter to found the cluster"
 	case r.node.Vote() == core.VoteNewDisk:
-		return "this directory is not the voter's (a wiped or new disk): the node learns, and does not vote"
+		return "this directory is not the voter's (a wiped or new disk): the node learns, and then votes again by itself"
 	case missing != "":
 		return "first boot: waiting for the word of " + missing
 	case r.node.Master() == core.NoSeat && r.node.Refused()[core.RefusedHistory] > 0:

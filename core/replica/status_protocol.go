@@ -33,12 +33,10 @@ func (r *Replica) protocolStatus() ProtocolStatus {
 	s := ProtocolStatus{Rule: n.Rule(), Setting: n.Setting(), Awaited: n.Awaited(), Differences: n.Differences(), Divergence: n.Divergence()}
 	s.Speaks = n.Speaks()
 	s.Version, s.Since = n.Version()
-	if g := n.Genesis(); g != nil {
-		s.Datacentres = g.Datacentres()
-	}
+	s.Datacentres = n.Membership().Datacentres()
 	s.ChainsCompared, s.DigestsCompared = n.Compared()
 	if from, b := n.TooFar(); !b.IsZero() {
-		s.TooFar = fmt.Sprintf("ballot %v, in which %s or somebody in its name spoke, is too far above this node's own: refused", b, r.cfg.Core.Seats[from].Name)
+		s.TooFar = fmt.Sprintf("ballot %v, in which %s or somebody in its name spoke, is too far above this node's own: refused", b, r.node.NameOf(from))
 	}
 	return s
 }

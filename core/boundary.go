@@ -1,0 +1,215 @@
+package core
+
+import "math"
+
+// How one set of voters takes over from another (tla/TLogSwitch.tla; Paxos Made Simple, 3):
+//
+//	instance   j        j+1 … j+alpha      … j+delta-1 | j+delta
+//	value      change   updates, no-ops    no-ops      | barrier, updates
+//	voters     the old ones, in their ballot           | the new ones, in a new ballot
+//
+// Nobody proposes more than delta above its commit index, so a node that proposes beyond the
+// boundary knows of the change. The instances between two boundaries are an epoch. A ballot
+// belongs to one: no promise, vote or grant is ever counted by two sets of voters.
+
+// members is the membership that this node acts on: that of the instance after its commit
+// index, as of the end of the last input.
+type members struct {
+	Membership
+	witnesses SeatSet
+	file      []SeatConfig // the table of seats as the configuration has it
+	departed  Member       // left at the last boundary: as a master it has yet to hand over
+	newest    Instance     // the highest epoch that any node was heard to be in
+	resumed   Ballot       // in which this node stood as the master that chose the boundary
+	reportAt  Instant      // of the next Report
+}
+
+// Membership returns the members as far as this node knows what is chosen; none while it is blank.
+func (n *Node) Membership() Membership { return n.mem.Membership }
+
+// changing reports whether a change of voters is chosen and not in force yet.
+func (n *Node) changing() bool { return n.loc.chosen.Members.Change.From != 0 }
+
+// boundary is the first instance that the present voters are known not to decide.
+func (n *Node) boundary() Instance {
+	if !n.changing() {
+		return math.MaxUint64
+	}
+	return n.loc.chosen.Members.Change.From
+}
+
+// proposable is the highest instance that this node may propose: it knows which voters
+// decide that, and they are those that elected it (SWMUT_window3, SWMUT_goeson).
+func (n *Node) proposable() Instance {
+	return min(n.lrn.commit+n.id.genesis.ChangeDelay(), n.boundary()-1)
+}
+
+// pastUpdates reports whether all instances before the boundary that could hold an update are
+// chosen. The rest has nothing to prove, so a majority chooses it under every rule: a datacentre
+// that is lost now would block it with no instance left for a waiver.
+func (n *Node) pastUpdates() bool {
+	return n.changing() && n.lrn.commit >= n.loc.chosen.Members.At+n.alpha()
+}
+
+// fillToBoundary proposes no-ops for the instances that the old voters have left, in two
+// rounds: the first may need a waiver behind it.
+func (n *Node) fillToBoundary() {
+	if !n.changing() || len(n.pro.again) > 0 || !n.Fits(len(noop)) {
+		return
+	}
+	through := n.proposable()
+	if !n.pastUpdates() {
+		through = min(through, n.loc.chosen.Members.At+n.alpha())
+	}
+	from := n.nextInstance()
+	var values []Value
+	for n.nextInstance() <= through {
+		n.proposeNext(noop, 0)
+		values = append(values, noop)
+	}
+	n.sendProposed(from, values)
+}
+
+// followMembership acts on what an input has shown to be chosen, in the same Step: the lease
+// must be void before the commit index leaves this node (SWMUT_lease).
+func (n *Node) followMembership() {
+	n.settleSetting()
+	switch m := &n.loc.chosen.Members; {
+	case n.id.genesis == nil:
+	case m.Epoch != n.mem.Epoch:
+		n.crossBoundary()
+	case m.At != n.mem.At:
+		n.seatMembers()
+	}
+}
+
+// settleSetting puts a change in force once all instances before its boundary are known to
+// be chosen. After damage the setting may know more than the commit index.
+func (n *Node) settleSetting() {
+	s := &n.loc.chosen
+	if next := max(n.lrn.commit, s.At) + 1; s.Members.Change.dueAt(next) {
+		*s = s.InForce(next)
+	}
+}
+
+// crossBoundary leaves the ballot for good and enters the new epoch. A master hands over:
+// to itself, if it stays.
+func (n *Node) crossBoundary() {
+	if n.pro.role != RoleMaster {
+		n.stepDown()
+		n.enterEpoch()
+		return
+	}
+	if to := n.nextLeader(); to != n.cfg.Self {
+		n.resign(to)
+		n.enterEpoch()
+		n.sayFarewell()
+		return
+	}
+	n.noticeCommit()
+	n.stepDown()
+	n.enterEpoch()
+	if n.able() {
+		n.standNow()
+		n.mem.resumed = n.pro.ballot
+	}
+}
+
+// nextLeader is the new voter that should stand first: this master, unless it leaves or was told
+// to hand over; else the fit one that holds most; else any that may lead.
+func (n *Node) nextLeader() Seat {
+	best, anybody, hand := NoSeat, n.cfg.Self, &n.pro.hand
+	for _, v := range n.loc.chosen.Members.Voters {
+		switch seat := n.SeatOf(v.Name); {
+		case seat == n.cfg.Self || seat == NoSeat || !n.mayLead(v):
+		case n.unfit(seat) != "" || hand.on && hand.to != NoSeat && hand.to != seat:
+			if anybody == n.cfg.Self || v.ID == n.mem.Change.In.ID {
+				anybody = seat
+			}
+		case best == NoSeat || n.pro.heirs[seat].through > n.pro.heirs[best].through:
+			best = seat
+		}
+	}
+	switch stays := n.mem.Change.Out != n.NameOf(n.cfg.Self); {
+	case stays && (!hand.on || best == NoSeat):
+		return n.cfg.Self
+	case best != NoSeat:
+		return best
+	default:
+		return anybody
+	}
+}
+
+// enterEpoch makes the new voters the ones that count, and tells old and new ones: those that
+// lack the last instances fetch them, and a candidate that spoke too early speaks again.
+func (n *Node) enterEpoch() {
+	old, oldSeats, oldID := n.mem.Membership, n.id.voters, n.id.member
+	n.seatMembers()
+	n.mem.departed = Member{}
+	for _, v := range old.Voters {
+		if now := n.mem.Voter(v.Name); now == nil || now.ID != v.ID {
+			n.mem.departed = v
+			n.forgetVoter(n.SeatOf(v.Name))
+		}
+	}
+	n.pro.role = n.restingRole()
+	if n.id.member != oldID {
+		n.takeMemberID()
+	}
+	n.everybodyAdopted()
+	n.judgeAnew()
+	n.save()
+	n.trace(Event{Action: ActSwitch, Instance: n.mem.Epoch})
+	if n.mem.Epoch >= n.mem.newest { // else it only passes through history
+		n.report(oldSeats | n.id.voters)
+	}
+}
+
+// forgetVoter drops what was known of the member in a seat. Reminded of what that one
+// acknowledged, the next disk there would take itself for rolled back.
+func (n *Node) forgetVoter(seat Seat) {
+	if seat == NoSeat || seat == n.cfg.Self {
+		return
+	}
+	p := &n.lrn.peers[seat]
+	p.acked, p.vote, p.address, p.applicant = Acknowledged{}, heardVote{}, "", applicant{}
+	n.forgetMarksOf(seat)
+}
+
+// takeMemberID begins this node's life under another member id, or as a learner.
+func (n *Node) takeMemberID() {
+	n.id.answered, n.id.probeAt = 0, n.now
+	n.standAfter(n.now, n.cfg.LeasePeriod/4+n.jitter()) // the master's successor goes first
+	if n.lrn.commit >= n.lrn.wanted && !n.lrn.rebuilding {
+		n.lrn.fetchUntil = Never
+	}
+}
+
+// entering reports whether a chosen change gives this disk a vote.
+func (n *Node) entering() bool {
+	return n.loc.chosen.Members.Change.In.Incarnation == n.cfg.Incarnation
+}
+
+// hearOfEpoch learns from a node that is beyond a boundary, be it a stranger: all voters that this
+// node knows may be gone. A master that serves knows better, for its lease ends before that.
+func (n *Node) hearOfEpoch(env *Envelope) {
+	if env.Epoch <= n.mem.Epoch || !n.knowsUs(env) || n.now < n.LeaseEnd() {
+		return
+	}
+	p, chosen := &n.lrn.peers[env.From], env.Epoch-1
+	p.incarnation, p.epoch = env.FromInc, env.Epoch
+	news := env.Epoch > n.mem.newest
+	n.mem.newest = max(n.mem.newest, env.Epoch)
+	switch {
+	case chosen <= n.lrn.commit:
+	case n.pro.role == RoleMaster:
+		n.onHigherCommit(env.From, chosen)
+	case news:
+		n.fetchNow(env.From, chosen)
+	default:
+		n.heardCommit(env.From, chosen)
+	}
+}
+
+// ahead reports whether a seat was heard to be in a later epoch.
+func (n *Node) ahead(seat Seat) bool { return n.lrn.peers[seat].epoch > n.mem.Epoch }

@@ -1,0 +1,274 @@
+package core
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Order is what an operator wants of the membership. It outlasts the master that takes it, so it
+// is answered at once, and repeated to whichever node leads for as long as the Outcome is Pending.
+// Done means that the new voters have chosen an entry: a node that left may be switched off.
+type Order struct {
+	Verb Verb
+	Node Member // its name; for a node that is no member yet also datacentre, witness and address
+	Old  string // the voter that VerbReplace lets go
+	// Repeated says that an earlier try may have been taken: what is so already is done, not refused.
+	Repeated bool
+}
+
+// Verb says what an Order does.
+type Verb uint8
+
+// The verbs.
+const (
+	VerbAdd        Verb = 1 + iota // a learner that gets a vote once it is ready
+	VerbAddLearner                 // a learner that stays one
+	VerbPromote                    // a vote for a learner, or for a disk that was replaced and is back
+	VerbReplace                    // as VerbAdd, and Old leaves by the same change
+	VerbRemove                     // a voter or a learner
+)
+
+// poll is a round of heartbeats that began after an order came. An older answer would count a
+// voter that has just failed, and the order could leave no quorum.
+type poll struct {
+	since  Instant // 0: none
+	commit Instance
+}
+
+// maxOrderedBytes bounds the membership that orders lead to: a lost disk must still find room.
+const maxOrderedBytes = MaxMembershipBytes - 700
+
+var reasonTooLong = fmt.Sprintf("a cluster has at most %d members, whose names and addresses take at most %d bytes: make room with arakoon member remove",
+	MaxMembers, maxOrderedBytes)
+
+func refused(format string, args ...any) Outcome {
+	return Outcome{Reason: fmt.Sprintf(format, args...)}
+}
+
+func pending(reason string) Outcome { return Outcome{Reason: reason, Pending: true} }
+
+func (n *Node) onChangeMembers(in ChangeMembers) {
+	o := n.obey(in.Order)
+	o.Ticket = in.Ticket
+	n.eff.Outcomes = append(n.eff.Outcomes, o)
+}
+
+// obey takes the next step towards an order. Only a master that serves answers for the membership:
+// it has the newest, and its barrier is an entry that these voters have chosen.
+func (n *Node) obey(o Order) Outcome {
+	switch awaited := n.Awaited(); {
+	case n.pro.role != RoleMaster:
+		return Outcome{Reason: ReasonNotMaster}
+	case !n.membersMayChange():
+		return Outcome{Reason: n.reasonOldVersion()}
+	case !o.Node.wellFormed() || o.Verb < VerbAdd || o.Verb > VerbRemove || len(o.Old) > MaxNameBytes:
+		return refused("an order needs a verb and a name of at most %d bytes; an address has at most %d, a datacentre %d: see arakoon member --help",
+			MaxNameBytes, MaxAddressBytes, MaxDatacentreBytes)
+	case len(awaited) > 0:
+		return Outcome{Pending: o.Repeated, Reason: reasonAwaited(awaited[0])}
+	case n.changing() || n.inFlight(KindMembers):
+		return pending("a change is being written to the log")
+	case n.now >= n.LeaseEnd():
+		return pending("the master doesn't serve yet")
+	case o.Verb == VerbRemove:
+		return n.remove(o)
+	case n.mem.Voter(o.Node.Name) != nil:
+		return n.addVoter(o)
+	default:
+		return n.addLearner(o)
+	}
+}
+
+func (n *Node) reasonOldVersion() string {
+	version, _ := n.Version()
+	return fmt.Sprintf("the cluster speaks version %d, and members can change from version %d on: start the new build on all nodes; arakoon status shows which lack it",
+		version, membersVersion)
+}
+
+func reasonAwaited(datacentre string) string {
+	return fmt.Sprintf("updates need datacentre %s, where no voter answers: bring one back, or arakoon cluster locality waive %[1]s", datacentre)
+}
+
+func (n *Node) refusedOneAtATime() Outcome {
+	return refused("one change at a time: %s is still to get its vote. Wait for it (arakoon member ls), or give up with arakoon member remove %[1]s", n.mem.Joining)
+}
+
+func (n *Node) remove(o Order) Outcome {
+	m, name := n.mem.Membership, o.Node.Name
+	switch {
+	case m.Find(name) == nil && o.Repeated:
+		return Outcome{}
+	case m.Find(name) == nil:
+		return refused("%s is no member: arakoon member ls lists them", name)
+	case m.Voter(name) == nil:
+		return n.write(m.withoutLearner(name))
+	case m.Joining != "":
+		return n.refusedOneAtATime()
+	}
+	m.Change = Change{Out: name}
+	return n.writeIfViable(o, m, m.Change)
+}
+
+// addVoter answers an order to add a node that is among the voters.
+func (n *Node) addVoter(o Order) Outcome {
+	name, seat := o.Node.Name, n.SeatOf(o.Node.Name)
+	answers := n.answering(n.now.Add(-n.cfg.LeasePeriod), 0).Has(seat)
+	claimed, disk := !answers && n.applies(seat), n.lrn.peers[seat].applicant.disk
+	switch {
+	case o.Verb == VerbPromote && claimed && slices.Contains(n.mem.Retired, disk):
+		return n.write(n.mem.retiring(disk, false))
+	case claimed && (o.Verb == VerbPromote || o.Verb == VerbAdd):
+		return n.progress(name)
+	case !o.Repeated || o.Verb == VerbAddLearner || o.Verb == VerbReplace && n.mem.Voter(o.Old) != nil:
+		return refused("%s is a voter already (arakoon member ls). Another machine or disk gets its vote by starting under that name, once the old one is off", name)
+	case !answers:
+		return pending(name + " is a voter now, and has not answered yet")
+	default:
+		return Outcome{}
+	}
+}
+
+// addLearner makes a learner of a node that is no voter, and notes that it is to get a vote, if so.
+func (n *Node) addLearner(o Order) Outcome {
+	m, name := n.mem.Membership, o.Node.Name
+	if o.Verb != VerbReplace {
+		o.Old = ""
+	}
+	switch known := m.Find(name) != nil; {
+	case o.Verb == VerbAddLearner && known && o.Repeated:
+		return Outcome{}
+	case o.Verb == VerbAddLearner && known:
+		return refused("%s is a learner already: arakoon member promote %[1]s gives it a vote", name)
+	case m.Joining == name && m.Replaces == o.Old:
+		return n.progress(name)
+	case m.Joining != "":
+		return n.refusedOneAtATime()
+	case o.Verb == VerbReplace && m.Voter(o.Old) == nil:
+		return refused("%s is no voter: arakoon member ls lists them", o.Old)
+	case o.Verb == VerbPromote && !known && o.Node.Address == "" && n.SeatOf(name) == NoSeat:
+		return refused("%s is no member: arakoon member add %[1]s makes it one", name)
+	case !known:
+		m.Learners = withMember(m.Learners, Member{Name: name, Datacentre: o.Node.Datacentre, Witness: o.Node.Witness, Address: o.Node.Address})
+	}
+	if reason := m.noRoomFor(*m.Find(name), o.Old); reason != "" {
+		return Outcome{Reason: reason}
+	}
+	if o.Verb == VerbAddLearner {
+		return n.write(m)
+	}
+	m.Joining, m.Replaces = name, o.Old
+	return n.writeIfViable(o, m, Change{Out: o.Old, In: *m.Find(name)})
+}
+
+// noRoomFor says why m can't have a new member of its own, which may replace old; "" if it can.
+func (m Membership) noRoomFor(added Member, old string) string {
+	for _, v := range slices.Concat(m.Voters, m.Learners) {
+		if v.Address != "" && v.Address == added.Address && v.Name != added.Name && v.Name != old {
+			return fmt.Sprintf("%s has the address of %s: correct its section, or arakoon member replace %[2]s %[1]s", added.Name, v.Name)
+		}
+	}
+	if !m.wellFormed() || m.encodedBytes() > maxOrderedBytes {
+		return reasonTooLong
+	}
+	return ""
+}
+
+func (n *Node) progress(name string) Outcome {
+	return pending(name + ": " + cmp.Or(n.awaits(name), awaitsEntry))
+}
+
+// write proposes a membership, if there is room now.
+func (n *Node) write(m Membership) Outcome {
+	if m.encodedBytes() > MaxMembershipBytes {
+		return Outcome{Reason: reasonTooLong}
+	}
+	if n.mayProposeMembers() {
+		n.proposeMembers(m)
+	}
+	return pending("a change is being written to the log")
+}
+
+// writeIfViable proposes m if the cluster can go on after change c, with the voters that answer
+// within half a lease period from now.
+func (n *Node) writeIfViable(o Order, m Membership, c Change) Outcome {
+	if reason := n.unviable(c, n.id.voters); reason != "" {
+		return Outcome{Reason: reason}
+	}
+	p := &n.pro.admit.poll
+	if !o.Repeated || p.since == 0 || n.now > p.since.Add(2*n.cfg.LeasePeriod) {
+		*p, n.lse.nextAt = poll{n.now, n.lrn.commit}, n.now
+	}
+	switch reason := n.unviable(c, n.answering(p.since, p.commit)); {
+	case reason == "":
+		return n.write(m)
+	case n.now < p.since.Add(n.cfg.LeasePeriod/2):
+		return pending("the master asks which voters are up")
+	default:
+		return Outcome{Reason: reason}
+	}
+}
+
+// answering returns this master and the voters that have granted a round which left at since or
+// later, and that hold an instance, but for a window.
+func (n *Node) answering(since Instant, holding Instance) SeatSet {
+	seats := SeatSet(0).With(n.cfg.Self)
+	for _, seat := range n.id.others {
+		if h := &n.pro.heirs[seat]; h.granted != 0 && h.granted >= since && h.through+n.alpha() >= holding {
+			seats = seats.With(seat)
+		}
+	}
+	return seats
+}
+
+// unviable says why the cluster could not make a change, or not go on after it, if only these
+// voters and the one that enters are up; "" if it could.
+func (n *Node) unviable(c Change, up SeatSet) string {
+	after := n.mem.after(c)
+	live := slices.DeleteFunc(slices.Clone(after.Voters), func(v Member) bool { return v.Name != c.In.Name && !up.Has(n.SeatOf(v.Name)) })
+	down := namesOf(slices.DeleteFunc(slices.Clone(n.mem.Voters), func(v Member) bool { return up.Has(n.SeatOf(v.Name)) }))
+	switch {
+	case len(after.Voters) == 0:
+		return fmt.Sprintf("%s is the last voter: arakoon member replace %[1]s NEW moves the cluster to another node", c.Out)
+	case len(after.Voters) > max(MaxVoters, len(n.mem.Voters)):
+		return fmt.Sprintf("a cluster has at most %d voters: arakoon member replace, or arakoon member add --learner", MaxVoters)
+	case !n.electorate().Met(up):
+		return fmt.Sprintf("no live quorum: no answer from %s. Bring them back; arakoon status shows what they lack", strings.Join(down, ", "))
+	case 2*len(live) <= len(after.Voters):
+		return fmt.Sprintf("no live quorum would be left: %d of %d voters, with %s down or behind. Bring that back, or first arakoon member remove %s",
+			len(live), len(after.Voters), strings.Join(down, ", "), down[0])
+	case !slices.ContainsFunc(live, n.mayLead):
+		return "no live node that may lead would be left: witnesses can't, nor those that master = … leaves out. Change that option, or first arakoon member add another node"
+	case n.id.genesis.Rule == RuleLocality:
+		return n.unviableDatacentre(after.Voters, live)
+	default:
+		return ""
+	}
+}
+
+// unviableDatacentre says which datacentre of these voters could not do what the locality rule asks.
+func (n *Node) unviableDatacentre(voters, live []Member) string {
+	for _, v := range voters {
+		dc := v.Datacentre
+		switch {
+		case dc == "":
+			return fmt.Sprintf("quorum_rule = locality needs a datacentre for every voter: write one into the section of %s, then arakoon member add it anew", v.Name)
+		case !slices.ContainsFunc(voters, func(w Member) bool { return w.Datacentre == dc && !w.Witness }):
+			return fmt.Sprintf("datacentre %s would have no full voter, only the witness %s: first arakoon member add a full one there, or remove the witness", dc, v.Name)
+		case !n.loc.chosen.Has(dc) && !slices.ContainsFunc(live, func(w Member) bool { return w.Datacentre == dc }):
+			return reasonAwaited(dc)
+		}
+	}
+	return ""
+}
+
+// mayLead reports whether a voter could be master, by the log, by this node's file and, if it is
+// yet to enter, by its own.
+func (n *Node) mayLead(v Member) bool {
+	seat := n.SeatOf(v.Name)
+	if seat != NoSeat && (n.Witness(seat) || n.voter(seat) == nil && n.applies(seat) && !n.lrn.peers[seat].applicant.MayLead) {
+		return false
+	}
+	return !v.Witness && n.cfg.lets(seat)
+}
