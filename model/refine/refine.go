@@ -21,7 +21,7 @@ var actions = [...]*spec.Action{
 	core.ActRestart: spec.Restart, core.ActInstall: spec.Install, core.ActRelease: spec.Release,
 	core.ActHandOver: spec.HandOver, core.ActSetting: nil, // what it says is in the entry
 	core.ActFollow: spec.Follow, core.ActTake: spec.Take, core.ActHeld: nil, // part of Restart
-	core.ActDrop: spec.Drop,
+	core.ActDrop: spec.Drop, core.ActSwitch: spec.Switch,
 }
 
 // Step takes the step that an event tells of, at an instant of the node's clock. It

@@ -21,6 +21,7 @@ var deeds = [...]string{
 	core.ActHandOver: "handed over ballot {ballot}", core.ActSetting: "took up a setting", core.ActFollow: "followed the master of ballot {ballot}",
 	core.ActTake: "took the chosen entry of instance {instance}, of ballot {ballot}, from another node",
 	core.ActHeld: "found an entry on its disk", core.ActDrop: "dropped its grant to itself",
+	core.ActSwitch: "entered the configuration that decides from instance {instance} on",
 }
 
 func did(e *core.Event) string {

@@ -1,6 +1,10 @@
 package spectrace
 
-import "github.com/openvstorage/arakoon-go/core"
+import (
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
 
 // specLook says which actions look at the spec's time: it must have passed by then.
 var specLook = map[core.Action]bool{core.ActStart: true, core.ActPromise: true, core.ActLeaseReq: true, core.ActGrant: true,
@@ -51,6 +55,8 @@ func (w *specWriter) action(i int, ev *Event) error {
 	switch e.Action {
 	case core.ActMaster:
 		return w.masters(i, ev)
+	case core.ActSwitch:
+		return fmt.Errorf("sim: other voters decide from instance %d on, and this spec has fixed ones: leave new disks and changes of members out of the options", e.Instance)
 	case core.ActInstall:
 		w.installed(ev.Seat, e.Instance)
 	default:
