@@ -51,7 +51,7 @@ func TestAmnesia_WhoHasForgottenVotesForNothing(t *testing.T) {
 		s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Life: s.n.cfg.Seed, Acked: c.acked})
 		require.Equal(t, c.forgot, len(s.eff.Append) > 0, "%+v", c.acked)
 		if c.forgot {
-			require.Equal(t, []Record{{Kind: RecordForgotten, Instance: 2}}, s.eff.Append)
+			require.Equal(t, []Record{{Kind: RecordForgotten, Instance: 2, Ballot: Ballot{Member: 1}}}, s.eff.Append)
 		}
 		high := Ballot{b2.Round + 1, 3}
 		s.hear(2, &Prepare{B: high, From: 2})

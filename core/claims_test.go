@@ -36,6 +36,7 @@ func soloGenesis() *Genesis {
 
 func newSolo(t *testing.T, r Restored) *solo {
 	g := soloGenesis()
+	g.Version = OldestVersion // as its peers speak: there is none to raise
 	r.Genesis, r.Adopted = g, 0b111
 	n, err := New(soloConfig(), r, 1000)
 	require.NoError(t, err)

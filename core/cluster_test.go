@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"io"
+	"slices"
 	"sort"
 	"testing"
 	"time"
@@ -32,7 +33,7 @@ type cluster struct {
 type wire struct {
 	at  Instant
 	seq int
-	env Envelope
+	env Envelope // From and To are places in hosts
 }
 
 // host is one node with its disk: everything durable, and what waits.
@@ -132,13 +133,13 @@ func (c *cluster) step(h *host, in Input) {
 		}
 	}
 	for _, env := range eff.Send {
-		c.send(env)
+		c.send(h, env)
 	}
 	if len(eff.SendAfterSync) > 0 {
 		envs := append([]Envelope(nil), eff.SendAfterSync...)
 		if h.node.log.has(eff.Position) {
 			for _, env := range envs {
-				c.send(env)
+				c.send(h, env)
 			}
 		} else {
 			h.held = append(h.held, batch{position: eff.Position, envs: envs})
@@ -195,12 +196,16 @@ func (c *cluster) feed(h *host, f Feed) {
 	}
 	env := f.Envelope
 	env.Msg = m
-	c.send(env)
+	c.send(h, env)
 }
 
 // send puts a message on the wire through the real codec, if both ends speak what it needs.
-func (c *cluster) send(env Envelope) {
-	from, to := c.hosts[env.From], c.hosts[env.To]
+func (c *cluster) send(from *host, env Envelope) {
+	env.From, env.To = Seat(slices.Index(c.hosts, from)), c.route(from.node.NameOf(env.To), env.ToInc)
+	if env.To == NoSeat {
+		return
+	}
+	to := c.hosts[env.To]
 	env.Version = min(from.cfg.speaks(), to.cfg.speaks())
 	for _, h := range []*host{from, to} {
 		if needed, _ := h.node.Version(); !h.down && needed > env.Version {
@@ -225,6 +230,29 @@ func (c *cluster) send(env Envelope) {
 		c.seq++
 		c.wires = append(c.wires, wire{c.now.Add(d), c.seq, decoded})
 	}
+}
+
+func (h *host) name() string { return h.cfg.Seats[h.cfg.Self].Name }
+
+// route finds the host of a name: of several the one with that disk, else the first.
+func (c *cluster) route(name string, disk Incarnation) Seat {
+	to := NoSeat
+	for k, h := range c.hosts {
+		if h.name() == name && (to == NoSeat || h.cfg.Incarnation == disk) {
+			to = Seat(k)
+		}
+	}
+	return to
+}
+
+// deliver gives an envelope the seats that its two ends have in the addressee's table.
+func (c *cluster) deliver(h *host, env Envelope) {
+	sender := c.hosts[env.From].name()
+	if h.node.SeatOf(sender) == NoSeat {
+		c.step(h, Meet{sender})
+	}
+	env.From, env.To = h.node.SeatOf(sender), h.cfg.Self
+	c.step(h, Deliver{Envelope: env})
 }
 
 func (c *cluster) sync1(h *host) {
@@ -252,7 +280,7 @@ func (c *cluster) sync1(h *host) {
 			case RecordSetting:
 				h.durable.Setting = r.Bytes
 			case RecordForgotten:
-				h.durable.Forgotten = true
+				h.durable.Forgotten, h.durable.ForgottenID = true, r.Ballot.Member
 			case RecordHealed:
 				h.durable.Unknown = nil
 			}
@@ -261,7 +289,7 @@ func (c *cluster) sync1(h *host) {
 	h.volat = nil
 	for len(h.held) > 0 && h.held[0].position <= last {
 		for _, env := range h.held[0].envs {
-			c.send(env)
+			c.send(h, env)
 		}
 		h.held = h.held[1:]
 	}
@@ -317,7 +345,7 @@ func (c *cluster) turn() {
 		w := c.wires[0]
 		c.wires = c.wires[1:]
 		if h := c.hosts[w.env.To]; !h.down {
-			c.step(h, Deliver{Envelope: w.env})
+			c.deliver(h, w.env)
 		}
 		return
 	}

@@ -29,7 +29,8 @@ func samples() []Message {
 		&HeartbeatReply{b, 3, true, b, 5, 4, true, false, true, []Mark{{3, MarkContent, [16]byte{2}}}}, &Fetch{3, 9},
 		&Entries{Commit: 9, Entries: entries}, &Release{b}, &StandNow{b, 7}, &SnapshotOffer{8, 9},
 		&SnapshotFetch{8, false, []byte("key")}, &SnapshotChunk{Instance: 8, Done: true, After: 10,
-			Manifest: []byte("m"), Bytes: []byte("entries")}}
+			Manifest: []byte("m"), Bytes: []byte("entries")},
+		&Report{7, 2, true, true, "address", []Mark{{3, MarkContent, [16]byte{2}}}}, &ReportReply{9, []Mark{{3, MarkChain, [16]byte{1}}}}}
 }
 
 func TestEnvelope_EveryKindRoundTrips(t *testing.T) {

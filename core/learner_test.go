@@ -211,8 +211,9 @@ func TestFetch_OnlyVotersAreAsked(t *testing.T) {
 	for range 40 {
 		s.wait(testLease / 10)
 		for _, env := range s.eff.Send {
-			require.Equal(t, KindFetch, env.Msg.Kind())
-			asked = append(asked, env.To)
+			if env.Msg.Kind() == KindFetch {
+				asked = append(asked, env.To)
+			}
 		}
 	}
 	require.GreaterOrEqual(t, len(asked), 10)

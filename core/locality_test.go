@@ -296,7 +296,7 @@ func FuzzGenesis(f *testing.F) {
 func TestSetting_OfAllDatacentresFits(t *testing.T) {
 	var s Setting
 	for k := range maxEnumerated {
-		s = s.After(Instance(k+1), Waiver{strings.Repeat(string(rune('a'+k)), MaxDatacentreBytes), true})
+		s = s.After(Instance(k+1), Waiver{Datacentre: strings.Repeat(string(rune('a'+k)), MaxDatacentreBytes), Waived: true})
 	}
 	require.Len(t, s.Waived, maxEnumerated)
 	require.LessOrEqual(t, len(EncodeSetting(nil, s)), MaxSettingBytes)
@@ -367,7 +367,7 @@ func TestGenesis_CarriesTheRuleAndOldOnesAreRead(t *testing.T) {
 	read, err = DecodeGenesis(old)
 	require.NoError(t, err)
 	require.Equal(t, soloGenesis(), read)
-	newer := append([]byte{4, Version + 1}, b[1:]...)
+	newer := append([]byte{genesisVersion + 1, Version + 1}, b[1:]...)
 	_, err = DecodeGenesis(newer)
 	require.ErrorContains(t, err, "start the newer build again")
 	for k := range b {
@@ -385,8 +385,8 @@ func TestConfig_TheClustersRuleCountsAndADifferenceIsTold(t *testing.T) {
 	require.Equal(t, RuleLocality, n.Rule())
 	require.Equal(t, []string{
 		"quorum_rule: the configuration says majority, the cluster began with locality",
-		`n2: the configuration says datacentre "elsewhere", the cluster began with "b"`,
-		"n2: the configuration says witness = true, the cluster began with false",
+		`n2: the configuration says datacentre "elsewhere", the cluster has "b"`,
+		"n2: the configuration says witness = true, the cluster has false",
 	}, n.Differences())
 }
 

@@ -241,7 +241,8 @@ func (n *Node) unviable(c Change, up SeatSet) string {
 	case !slices.ContainsFunc(live, n.mayLead):
 		return "no live node that may lead would be left: witnesses can't, nor those that master = … leaves out. Change that option, or first arakoon member add another node"
 	case n.id.genesis.Rule == RuleLocality:
-		return n.unviableDatacentre(after.Voters, live)
+		before := slices.DeleteFunc(slices.Clone(n.mem.Voters), func(v Member) bool { return slices.Contains(down, v.Name) })
+		return cmp.Or(n.unviableDatacentre(after.Voters, live), n.unviableDatacentre(n.mem.Voters, before))
 	default:
 		return ""
 	}

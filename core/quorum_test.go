@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -61,11 +62,12 @@ func checkLayout(t *testing.T, zoneOf []int) {
 	g := Genesis{Rule: RuleLocality}
 	var voters SeatSet
 	for k, zone := range zoneOf {
-		g.Voters = append(g.Voters, Voter{Seat: Seat(k), Datacentre: string(rune('a' + zone))})
+		g.Voters = append(g.Voters, Voter{Name: string(rune('0' + k)), Seat: Seat(k), Datacentre: string(rune('a' + zone))})
 		voters = voters.With(Seat(k))
 	}
 	names := g.Datacentres()
-	elect := Majority(voters)
+	elect, m, seatOf := Majority(voters), g.Membership(), func(name string) Seat { return Seat(name[0] - '0') }
+	full := m.updateQuorum(g.Rule, nil, seatOf)
 	for waived := range 1 << len(names) {
 		out := func(dc string) bool {
 			for k, name := range names {
@@ -75,7 +77,7 @@ func checkLayout(t *testing.T, zoneOf []int) {
 			}
 			panic(dc)
 		}
-		q := g.updateQuorum(voters, out)
+		q := m.updateQuorum(g.Rule, slices.DeleteFunc(slices.Clone(names), func(dc string) bool { return !out(dc) }), seatOf)
 		if err := CheckIntersect(elect, q); err != nil {
 			t.Fatalf("%v waived %b: %v", zoneOf, waived, err)
 		}
@@ -91,7 +93,7 @@ func checkLayout(t *testing.T, zoneOf []int) {
 			if q.Met(votes) != want {
 				t.Fatalf("%v waived %b: votes %v: %v", zoneOf, waived, votes, q.Met(votes))
 			}
-			if g.updateQuorum(voters, func(string) bool { return false }).Met(votes) && !q.Met(votes) {
+			if full.Met(votes) && !q.Met(votes) {
 				t.Fatalf("%v: waiving %b takes the quorum %v away", zoneOf, waived, votes)
 			}
 		}

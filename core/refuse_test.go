@@ -70,9 +70,7 @@ func TestGenesis_WhatNoClusterCouldHaveMadeIsRefused(t *testing.T) {
 func TestIdentity_ALogOfAnotherClusterDoesNotStart(t *testing.T) {
 	for want, spoil := range map[string]func(*Genesis, *Config){ // every case stands alone
 		`belongs to cluster "other"`:               func(g *Genesis, _ *Config) { g.ClusterID = "other" },
-		`voter "n9" as node 2`:                     func(g *Genesis, _ *Config) { g.Voters[1].Name = "n9" },
-		`voter "n2" as node 3`:                     func(_ *Genesis, c *Config) { c.Seats = c.Seats[:2] },
-		"the configuration lists":                  func(_ *Genesis, c *Config) { c.Seats[2].Learner = true },
+		"a name of its own":                        func(g *Genesis, _ *Config) { g.Voters[1].Name = "n0" },
 		`no node is called "n7" in the configurat`: func(_ *Genesis, c *Config) { c.BootstrapWithout = []string{"n7"} },
 	} {
 		g, cfg := soloGenesis(), soloConfig()

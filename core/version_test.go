@@ -28,25 +28,25 @@ func TestVersion_RisesOnceEveryNodeSpeaksTheHigherOne(t *testing.T) {
 	c.propose(c.elect(), "a")
 	for k := range c.hosts {
 		c.run(10 * time.Second)
-		require.Equal(t, []byte{1, 1, 1}, c.versions(), "%d nodes speak more", k)
+		require.Equal(t, []byte{2, 2, 2}, c.versions(), "%d nodes speak more", k)
 		c.speak(k, Version)
 	}
-	c.until("the new version", 10*time.Second, func() bool { return string(c.versions()) == string([]byte{2, 2, 2}) })
+	c.until("the new version", 10*time.Second, func() bool { return string(c.versions()) == string([]byte{3, 3, 3}) })
 	_, since := c.hosts[0].node.Version()
-	require.Equal(t, string(VersionValue(2)), c.chosen[since])
+	require.Equal(t, string(VersionValue(3)), c.chosen[since])
 	c.run(10 * time.Second)
 	for i, v := range c.chosen {
 		require.True(t, i == since || Value(v).Kind() != KindVersion, "once is enough")
 	}
 
 	c.speak(1, Version)
-	require.Equal(t, []byte{2, 2, 2}, c.versions(), "a restart forgets nothing")
+	require.Equal(t, []byte{3, 3, 3}, c.versions(), "a restart forgets nothing")
 	h := c.hosts[1]
 	h.cfg.Speaks = OldestVersion
 	_, err := New(h.cfg, h.durable, c.now)
 	newer := new(NewerError)
 	require.True(t, errors.As(err, &newer), "an old build starts: %v", err)
-	require.Equal(t, &NewerError{Cluster: 2, Since: since, Speaks: 1}, newer)
+	require.Equal(t, &NewerError{Cluster: 3, Since: since, Speaks: 2}, newer)
 }
 
 // Two nodes go forward and back again, as long as one has stayed.
@@ -57,7 +57,7 @@ func TestVersion_TheWayBackIsOpenUntilTheLastNodeGoesForward(t *testing.T) {
 			c.speak(k, v)
 			c.elect()
 			c.run(5 * time.Second)
-			require.Equal(t, []byte{1, 1, 1}, c.versions())
+			require.Equal(t, []byte{2, 2, 2}, c.versions())
 		}
 	}
 }
@@ -74,9 +74,9 @@ func TestVersion_AClusterBeginsWithWhatAllOfItsVotersSpeak(t *testing.T) {
 		}
 		m := c.elect()
 		v, since := m.node.Version()
-		require.Equal(t, old, v == 1)
+		require.Equal(t, old, v == 2)
 		require.Zero(t, since, "no entry brought it")
-		require.Equal(t, old, m.node.Batch([][]byte{nil}).Kind() == KindBatch)
+		require.Equal(t, KindBatch2, m.node.Batch([][]byte{nil}).Kind())
 	}
 }
 
@@ -91,28 +91,29 @@ func TestVersion_WaitsForASilentVoterAndNotForAWipedOne(t *testing.T) {
 	}
 	c.crash(2)
 	c.run(time.Minute)
-	require.Equal(t, byte(1), c.versions()[0])
+	require.Equal(t, byte(2), c.versions()[0])
 	c.wipe(2)
 	c.speak(2, Version)
-	c.until("the new version", 20*time.Second, func() bool { return c.versions()[0] == 2 })
+	c.until("the new version", 20*time.Second, func() bool { return c.versions()[0] == 3 })
 	require.False(t, c.hosts[2].node.Voter())
 }
 
 func TestNewerError_SaysWhatToDo(t *testing.T) {
 	newer := append([]byte{settingVersion + 1, Version + 1, 7, 0, 0, 0, 0, 0, 0, 0}, "what nobody knows yet"...)
 	_, err := DecodeSetting(newer)
-	require.EqualError(t, err, "this cluster speaks version 3 since instance 7, this build up to 2: start the newer build again")
+	require.EqualError(t, err, "this cluster speaks version 4 since instance 7, this build up to 3: start the newer build again")
 }
 
 // What a version has no words for is not said in it.
 func TestEnvelope_SaidIn(t *testing.T) {
 	entries := func(v Value) []Entry { return []Entry{{1, Ballot{1, 1}, val("a")}, {2, Ballot{1, 1}, v}} }
-	for _, v := range []Value{VersionValue(2), new(Node).Batch(nil), {KindBatch2, 0, 0, 0, 0}} {
+	for _, v := range []Value{VersionValue(3), noop, {KindMembers}, WaiverValue(Waiver{Datacentre: "a", Provisional: true}), {KindBatch2, 0, 0, 0, 0}} {
 		for _, m := range []Message{&Accept{Values: []Value{val("a"), v}}, &Promise{Entries: entries(v)}, &Entries{Entries: entries(v)}} {
 			e := Envelope{Msg: m}
-			require.True(t, e.SaidIn(2))
-			require.Equal(t, v.Kind() == KindBatch, e.SaidIn(1), "%T with a value of kind %d", m, v.Kind())
+			require.True(t, e.SaidIn(3))
+			require.Equal(t, v.Kind() == KindBatch2, e.SaidIn(2), "%T with a value of kind %d", m, v.Kind())
 		}
 	}
-	require.False(t, (&Envelope{Msg: &Identity{Genesis: &Genesis{Version: 2}}}).SaidIn(1))
+	require.False(t, (&Envelope{Msg: &Identity{Genesis: &Genesis{Version: 3}}}).SaidIn(2))
+	require.False(t, (&Envelope{Msg: &Report{}}).SaidIn(2))
 }

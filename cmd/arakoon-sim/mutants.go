@@ -166,6 +166,9 @@ func (b *bug) play(ctx context.Context, plant string) (fired []string, err error
 		}
 		return fired, nil
 	}
+	if args[0] == "test" {
+		return failedTests(ctx, args[1], plant), nil
+	}
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -181,4 +184,14 @@ func (b *bug) play(ctx context.Context, plant string) (fired []string, err error
 		}
 	}
 	return fired, nil
+}
+
+// failedTests runs a test of package core with a bug planted, and returns "test" if it fails.
+func failedTests(ctx context.Context, name, plant string) []string {
+	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-vet=off", "-tags", "planted", "-overlay", "bin/.planted/overlay.json", "-run", "^"+name+"$", "./core")
+	cmd.Env = append(os.Environ(), "ARAKOON_PLANT="+plant)
+	if out, _ := cmd.Output(); strings.Contains(string(out), "--- FAIL: "+name) { // a build that fails shows nothing
+		return []string{"test"}
+	}
+	return nil
 }

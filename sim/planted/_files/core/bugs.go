@@ -50,6 +50,25 @@ var (
 	BugBallotsUnbounded    = bug("ballots-unbounded", "scenario last-ballot", "", "a peer's ballot is taken up, however high it is")
 	BugEachComplaintLogged = bug("each-complaint-logged", "make attack-planted", "", "each connection of a stranger gives the log a line")
 
+	// Members.
+	BugOldIDVotes          = bug("old-id-votes", "test TestReadmission_ARolledBackDiskGetsANewID", "", "a disk votes on under the id whose promises it has forgotten")
+	BugSameIDAgain         = bug("same-id-again", "test TestReadmission_EveryDiskInTurn", "", "a new disk gets the member id of the old one")
+	BugLearnerCounted      = bug("learner-counted", "test TestReadmission_ANewDiskIsNotCountedBefore", "", "a node that has caught up counts for updates before it has a vote")
+	BugRulesTooSoon        = bug("rules-too-soon", "test TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt", "", "a change is in force after one window, though waivers are proposed further")
+	BugChangeAtOnce        = bug("change-at-once", "test TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt", "", "a change is in force from the next instance")
+	BugBallotGoesOn        = bug("ballot-goes-on", "test TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt", "", "a master keeps its ballot beyond the boundary")
+	BugLeaseGoesOn         = bug("lease-goes-on", "test TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt", "", "a master serves reads beyond the boundary on the lease of the old voters")
+	BugDoneTooEarly        = bug("done-too-early", "test TestMembers_DoneMeansThatTheOldMachineMayGo", "", "an order is done as soon as its entry is chosen")
+	BugStrangersRefused    = bug("strangers-refused", "test TestSleeper_LearnsFromStrangersInAnswerToItsOwnQuestion", "", "chosen entries are taken from known voters only")
+	BugStrangersBelieved   = bug("strangers-believed", "test TestSleeper_LearnsFromStrangersInAnswerToItsOwnQuestion", "", "entries are taken from a node that was not asked")
+	BugAckedBySeat         = bug("acked-by-seat", "test TestReadmission_NobodyRemindsTheNewDiskOfTheOldOne", "", "a new voter is reminded of what the one before it acknowledged")
+	BugLivingVoterReplaced = bug("living-voter-replaced", "test TestReadmission_ALivingVoterKeepsItsVote", "", "a new disk gets the vote of one that still answers")
+	BugDigestUnchecked     = bug("digest-unchecked", "test TestReadmission_NotWithAnotherDigest", "", "a node gets a vote whatever its store holds")
+	BugRollNotWritten      = bug("roll-not-written", "test TestBoundary_APendingChangeOutlastsRestartAndSnapshot", "", "the record of the setting lacks the membership")
+	BugRollNotInSnapshot   = bug("roll-not-in-snapshot", "test TestBoundary_APendingChangeOutlastsRestartAndSnapshot", "", "a change that is not in force yet is not taken from a snapshot")
+	BugWaiverOutlivesSite  = bug("waiver-outlives-site", "test TestMembers_AWaiverEndsWithItsDatacentre", "", "a datacentre without a voter stays waived")
+	BugFoundsAnew          = bug("founds-anew", "test TestFirstBoot_NotWithAStoreOrAFileThatKnowsOfACluster", "", "a node with an empty log founds a cluster, though its file or its store knows of one")
+
 	// Datacentres.
 	BugLocalityIgnored  = bug("locality-ignored", "scenario locality", "", "updates are counted by majority, whatever the rule")
 	BugWaiveCountsEarly = bug("waive-counts-early", "explorer waivers=1,values=0,crashes=0,slow=0,catchup=0,standers=1", "", "a waiver counts before a majority holds it")

@@ -1,0 +1,232 @@
+package core
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// seatsOf reads "a b@west": names, each perhaps with a datacentre.
+func seatsOf(list string) (seats []SeatConfig) {
+	for _, word := range strings.Fields(list) {
+		name, dc, _ := strings.Cut(word, "@")
+		seats = append(seats, SeatConfig{Name: name, Datacentre: dc, Address: "at " + name})
+	}
+	return seats
+}
+
+// founded is a cluster of the newest version that serves; by locality if its nodes have datacentres.
+func founded(t *testing.T, list string) *cluster {
+	c := newClusterOf(t, RuleMajority, nil)
+	for _, s := range seatsOf(list) {
+		c.boot(s.Name, list)
+	}
+	c.elect()
+	c.run(testLease)
+	return c
+}
+
+// boot starts a machine with an empty disk, and with a file of its own.
+func (c *cluster) boot(name, file string) *host {
+	k, seats := byte(len(c.hosts)), seatsOf(file)
+	h := &host{cfg: Config{ClusterID: "test", Seats: seats, LeasePeriod: testLease, Seed: uint64(k) + 7,
+		Self: Seat(slices.IndexFunc(seats, func(s SeatConfig) bool { return s.Name == name })), Incarnation: Incarnation{k + 1}, NewCluster: Incarnation{k + 100}}}
+	if seats[0].Datacentre != "" {
+		h.cfg.Rule = RuleLocality
+	}
+	h.marks = contentMarks(h, 1)
+	c.hosts = append(c.hosts, h)
+	c.start(h)
+	return h
+}
+
+// contentMarks is a state machine whose contents have one sum at every freeze point.
+func contentMarks(h *host, sum byte) func(Instance) []Mark {
+	return func(i Instance) []Mark {
+		if h.values[i].Kind() != KindCheckpoint {
+			return nil
+		}
+		return []Mark{{i, MarkContent, [16]byte{sum}}}
+	}
+}
+
+// followers are the voters that are up and don't lead.
+func (c *cluster) followers() []*host {
+	m := c.elect()
+	return slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool { return h == m || h.down || !h.node.Voter() })
+}
+
+func (c *cluster) newDisk(h *host) {
+	c.wipe(slices.Index(c.hosts, h))
+	c.start(h)
+}
+
+// image returns what starts a host with the disk that it has now.
+func (c *cluster) image(h *host) (restore func()) {
+	durable, entries, disk := h.durable, maps.Clone(h.entries), h.cfg.Incarnation
+	return func() {
+		h.durable, h.entries, h.cfg.Incarnation = durable, maps.Clone(entries), disk
+		h.cfg.Seed += 100
+		c.start(h)
+	}
+}
+
+// update gets a value chosen.
+func (c *cluster) update() {
+	c.t.Helper()
+	c.until("room for an update", 10*testLease, func() bool { return c.master() != nil && c.master().node.Room() > 0 })
+	m := c.master()
+	i := m.node.nextInstance()
+	c.propose(m, "x")
+	c.until("the update", testLease, func() bool { return m.node.Commit() >= i })
+}
+
+func (c *cluster) votesAs(h *host, id MemberID) {
+	c.t.Helper()
+	c.until("the vote of "+h.name(), 10*testLease, func() bool { return h.node.votes() && h.node.id.member == id })
+	c.run(testLease)
+	require.Equal(c.t, VoteCounts, h.node.Vote())
+}
+
+func TestReadmission_EveryDiskInTurn(t *testing.T) {
+	c := founded(t, "a b c")
+	for k := range 6 {
+		c.update()
+		c.newDisk(c.hosts[k%3])
+		c.votesAs(c.hosts[k%3], MemberID(4+k))
+	}
+	c.elect().down = true
+	c.update()
+}
+
+func TestReadmission_ANewDiskIsNotCountedBefore(t *testing.T) {
+	c := founded(t, "a b c")
+	f := c.followers()
+	c.newDisk(f[1])
+	c.run(testLease)
+	f[0].down = true
+	m := c.elect()
+	chosen := m.node.Commit()
+	c.propose(m, "x")
+	c.run(10 * testLease)
+	require.Equal(t, chosen, m.node.Commit())
+	require.Nil(t, c.master())
+	require.Equal(t, VoteNewDisk, f[1].node.Vote())
+}
+
+func TestReadmission_NotWithAnotherDigest(t *testing.T) {
+	c := founded(t, "a b c")
+	h := c.followers()[0]
+	h.marks = contentMarks(h, 2)
+	c.newDisk(h)
+	c.run(10 * testLease)
+	require.False(t, h.node.Voter())
+	require.Equal(t, VerdictDiverged, h.node.Verdict())
+}
+
+func TestReadmission_ALivingVoterKeepsItsVote(t *testing.T) {
+	c := founded(t, "a b c")
+	old := c.followers()[0]
+	twin := c.boot(old.name(), "a b c")
+	c.run(5 * testLease)
+	old.down = true
+	c.run(testLease * 3 / 2)
+	c.start(old)
+	c.run(5 * testLease)
+	require.Zero(t, c.elect().node.mem.Epoch)
+	require.Contains(t, c.elect().node.Joining()[old.name()], "silent for two lease periods")
+
+	old.down = true
+	c.votesAs(twin, 4)
+	c.start(old)
+	twin.down = true
+	c.run(10 * testLease)
+	require.Equal(t, VoteRetired, old.node.Vote(), "two machines would take the vote from each other for ever")
+	c.must(VerbPromote, old.name(), "")
+	c.votesAs(old, 5)
+}
+
+// The second time the image is older than the id that it has used since.
+func TestReadmission_ARolledBackDiskGetsANewID(t *testing.T) {
+	c := founded(t, "a b c")
+	h := c.followers()[0]
+	rollBack := c.image(h)
+	for id := MemberID(4); id <= 5; id++ {
+		c.update()
+		c.run(testLease)
+		rollBack()
+		c.run(testLease)
+		require.Equal(t, VoteForgotten, h.node.Vote())
+		c.votesAs(h, id)
+		c.start(h)
+		c.votesAs(h, id)
+	}
+}
+
+func TestReadmission_NobodyRemindsTheNewDiskOfTheOldOne(t *testing.T) {
+	c := founded(t, "a b c")
+	h, m := c.followers()[0], c.elect()
+	m.node.remember(m.node.SeatOf(h.name()), Ballot{Round: 50, Member: 1}, 1)
+	c.newDisk(h)
+	c.votesAs(h, 4)
+}
+
+func TestReadmission_TheOnlyDiskOfADatacentreIsWaivedMeanwhile(t *testing.T) {
+	c := founded(t, "a@x b@x c@y")
+	h := c.hosts[2]
+	c.newDisk(h)
+	c.until("the waiver", 3*testLease, func() bool { return c.hosts[0].node.Setting().Has("y") })
+	c.update()
+	require.False(t, h.node.Voter())
+	c.until("the vote", 5*testLease, h.node.Voter)
+	require.Empty(t, h.node.Setting().Waived)
+	c.update()
+}
+
+func TestReadmission_ADiskThatComesBackEndsItsWaiver(t *testing.T) {
+	c := founded(t, "a@x b@x c@y")
+	mount := c.image(c.hosts[2])
+	c.newDisk(c.hosts[2])
+	c.until("the waiver", 3*testLease, func() bool { return c.hosts[0].node.Setting().Has("y") })
+	mount()
+	c.run(5 * testLease)
+	require.Empty(t, c.hosts[0].node.Setting().Waived)
+	c.votesAs(c.hosts[2], 3)
+}
+
+func TestReadmission_AnOperatorsWaiverStays(t *testing.T) {
+	c := founded(t, "a@x b@x c@y")
+	c.step(c.elect(), Waive{Datacentre: "y", Waived: true, Ticket: 1})
+	c.run(testLease)
+	c.newDisk(c.hosts[2])
+	c.votesAs(c.hosts[2], 4)
+	require.True(t, c.elect().node.Setting().Has("y"))
+}
+
+func TestAddress_IsWhatANodeSaysOfItself(t *testing.T) {
+	c := founded(t, "a b c")
+	h := c.followers()[0]
+	h.cfg.Seats[h.cfg.Self].Address = "elsewhere"
+	c.start(h)
+	c.run(testLease)
+	m := c.elect().node
+	require.Equal(t, "elsewhere", m.Peers()[m.SeatOf(h.name())].Address)
+	require.Len(t, m.Differences(), 1)
+	require.Zero(t, m.mem.Epoch, "the voters are the same")
+}
+
+// Its file may be that of the time when it was the only node.
+func TestFirstBoot_NotWithAStoreOrAFileThatKnowsOfACluster(t *testing.T) {
+	h := founded(t, "a").hosts[0]
+	told := h.cfg
+	told.Existing = h.node.Cluster().String()
+	kept := Restored{HardState: HardState{Commit: 2}, Applied: 2, Setting: h.durable.Setting}
+	for cfg, r := range map[*Config]Restored{&told: {}, &h.cfg: kept} {
+		n, err := New(*cfg, r, 1)
+		require.NoError(t, err)
+		require.Empty(t, n.Step(2, Tick{}).Append)
+	}
+}

@@ -1,0 +1,169 @@
+package core
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// untilChosen gives an order, and returns the master as soon as it has chosen the change.
+func (c *cluster) untilChosen(o Order) *host {
+	m := c.elect()
+	c.order(o, func() bool { return m.node.changing() || m.node.mem.Joining != "" || m.node.inFlight(KindMembers) })
+	c.until("the change", 5*testLease, m.node.changing)
+	return m
+}
+
+func TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt(t *testing.T) {
+	c := founded(t, "a b c")
+	m := c.untilChosen(orderOf(VerbRemove, c.followers()[0].name(), "")).node
+	last, b := m.mem.At+m.reach(KindLocality)-1, m.Ballot()
+	c.until("the last instance of the old voters", testLease, func() bool {
+		if m.Commit() < last {
+			require.Len(t, m.mem.Voters, 3, "a master that doesn't know of the change may propose up to here")
+		}
+		return m.Commit() >= last
+	})
+	require.Len(t, m.mem.Voters, 2)
+	require.Zero(t, m.LeaseEnd())
+	require.Equal(t, RoleCandidate, m.Role())
+	require.True(t, b.Less(m.Ballot()))
+	require.True(t, m.Waits(), "clients stay")
+}
+
+// Messages and syncs take a millisecond each.
+func TestBoundary_NoTimerIsInTheGap(t *testing.T) {
+	for _, founders := range []string{"a", "a b c", "a@x b@x c@y"} {
+		for _, verb := range []Verb{VerbAdd, VerbReplace} {
+			c := founded(t, founders)
+			c.boot("d", "a d")
+			c.untilChosen(orderOf(verb, "d@z", c.elect().name()))
+			began := c.now
+			c.update()
+			require.Less(t, c.now.Sub(began), 40*time.Millisecond, "%s, verb %d", founders, verb)
+		}
+	}
+}
+
+func TestBoundary_APendingChangeOutlastsRestartAndSnapshot(t *testing.T) {
+	c := founded(t, "a b c")
+	f := c.followers()[0]
+	f.down = true
+	m := c.untilChosen(orderOf(VerbRemove, f.name(), ""))
+	boundary := m.node.boundary()
+	c.sync1(m)
+	c.start(m)
+	require.Equal(t, boundary, m.node.boundary())
+	f.node.Step(c.now, Installed{Through: m.node.Commit(), Setting: m.durable.Setting})
+	require.Equal(t, boundary, f.node.boundary())
+	c.update()
+}
+
+func TestBoundary_ADatacentreThatIsLostOnTheWayCanBeWaived(t *testing.T) {
+	for delay := range 8 {
+		c := founded(t, "a@x b@y c@z")
+		f := c.followers()[0]
+		c.boot("d", "a d")
+		m := c.untilChosen(orderOf(VerbAdd, "d@w", ""))
+		c.run(time.Duration(delay) * time.Millisecond)
+		f.down = true
+		c.run(testLease / 4)
+		c.step(m, Waive{Datacentre: f.cfg.Seats[f.cfg.Self].Datacentre, Waived: true, Ticket: 1})
+		c.update()
+	}
+}
+
+func TestSleeper_LearnsFromStrangersInAnswerToItsOwnQuestion(t *testing.T) {
+	c := founded(t, "a b c")
+	a := c.hosts[0]
+	a.down = true
+	d, e := c.boot("d", "b d"), c.boot("e", "c e")
+	c.must(VerbReplace, "d", "b")
+	c.crash(1)
+	c.must(VerbReplace, "e", "c")
+	c.crash(2)
+	e.down = true
+	c.run(2 * testLease)
+	c.start(a)
+
+	before := a.node.Commit()
+	unasked := d.node.envelope(d.node.SeatOf("a"), &Entries{Commit: before + 1, Entries: []Entry{d.entries[before+1]}})
+	unasked.From = 3
+	c.deliver(a, unasked)
+	require.Equal(t, before, a.node.Commit())
+	c.update()
+}
+
+func TestMembership_MadeFromAnOlderOneIsVoid(t *testing.T) {
+	entry := func(base, at Instance, c Change) Value {
+		m := soloGenesis().Membership()
+		m.At, m.Change = at, c
+		return MembersValue(base, m)
+	}
+	s, err := Setting{}.with(5, entry(0, 5, Change{}))
+	require.NoError(t, err)
+	s, _ = s.with(6, entry(0, 6, Change{From: 102, Out: "n1"}))
+	require.Equal(t, Instance(5), s.Members.At)
+	s, _ = s.with(7, entry(5, 7, Change{From: 103, Out: "n2"}))
+	s, _ = s.with(8, entry(7, 8, Change{From: 104, Out: "n0"}))
+	require.Len(t, s.InForce(102).Members.Voters, 3)
+	require.Equal(t, []string{"n0", "n1"}, namesOf(s.InForce(200).Members.Voters))
+}
+
+func FuzzMembership(f *testing.F) {
+	m := soloGenesis().Membership()
+	m.At, m.Change, m.Learners, m.Joining = 3, Change{From: 9, Out: "n1", In: Member{Name: "x", ID: 2}}, []Member{{Name: "x"}}, "x"
+	f.Add(EncodeSetting(nil, Setting{At: 4, Waived: []string{"a"}, Provisional: []string{"a"}, Members: m}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		s, err := DecodeSetting(b)
+		if err != nil || len(b) == 0 {
+			return
+		}
+		again, err := DecodeSetting(EncodeSetting(nil, s))
+		require.NoError(t, err)
+		require.Equal(t, s, again)
+		if n, err := New(soloConfig(), Restored{Genesis: soloGenesis(), Setting: b}, 1); err == nil {
+			n.Step(Instant(time.Hour), Tick{})
+			n.Step(Instant(time.Hour), DropMaster{})
+		}
+	})
+}
+
+// What the simulator leaves out: every node has another file, and so other seats.
+func TestMembers_RandomChangesWithDifferentFiles(t *testing.T) {
+	for seed := range uint64(25) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { randomChanges(t, rand.New(rand.NewPCG(seed, 0))) })
+	}
+}
+
+func randomChanges(t *testing.T, r *rand.Rand) {
+	c := founded(t, "x y z")
+	for _, file := range []string{"a x", "b y", "c x z"} {
+		c.boot(file[:1], file)
+	}
+	anyHost := func() *host { return c.hosts[r.IntN(len(c.hosts))] }
+	c.cut = func(Seat, Seat, Message) bool { return r.IntN(10) == 0 }
+	c.delays = func(*Envelope) []time.Duration {
+		return []time.Duration{time.Millisecond << r.IntN(6), time.Millisecond << r.IntN(12)}[:1+r.IntN(5)/4]
+	}
+	for range 15 {
+		c.order(orderOf(Verb(1+r.IntN(5)), anyHost().name(), anyHost().name()), func() bool {
+			if h := anyHost(); r.IntN(3000) == 0 || h.node.changing() && r.IntN(100) == 0 {
+				c.start(h)
+			}
+			if m := c.master(); m != nil && m.node.Room() > 0 && r.IntN(100) == 0 {
+				c.propose(m, fmt.Sprint(c.now))
+			}
+			return false
+		})
+	}
+	c.cut, c.delays = func(Seat, Seat, Message) bool { return false }, nil
+	c.run(10 * testLease)
+	c.update()
+	m := c.elect().node
+	require.Empty(t, m.mem.Joining, m.Joining())
+	c.until("all nodes catching up", 5*testLease, c.settled(m.Commit()))
+}
