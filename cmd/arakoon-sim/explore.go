@@ -43,6 +43,7 @@ Bounds, as name=number pairs separated by commas:
 ` + explore.BoundsHelp(),
 		Example: `  arakoon-sim explore
   arakoon-sim explore --bounds ballots=2,values=1,crashes=0,slow=0
+  arakoon-sim explore --bounds nodes=2,replace=1,values=0,crashes=0,slow=0
   arakoon-sim explore --replay path.txt
   arakoon-sim explore --cover MCcore
   arakoon-sim-planted explore --plant commit-older-ballot --save path.txt`,
@@ -72,7 +73,7 @@ Bounds, as name=number pairs separated by commas:
 }
 
 // run walks, and ends with exit code 10 if a rule was seen broken, with 13 if a limit
-// ended the walk.
+// ended the walk, or if it never got behind the boundary of a replaced voter.
 func (x *exploration) run(cmd *cobra.Command) error {
 	b, err := explore.ParseBounds(explore.DefaultBounds(), x.bounds)
 	if err != nil {
@@ -101,6 +102,9 @@ func (x *exploration) run(cmd *cobra.Command) error {
 	switch {
 	case w.e.Found() != nil:
 		return exitError(exitSafety)
+	case w.e.MissedBoundary():
+		fmt.Fprintln(x.errs, "in no world have the new voters chosen anything: let one of them stand (standers), let them catch up (catchup=1), or walk longer (--for)")
+		return exitError(exitCoverage)
 	case !w.e.Exhausted():
 		return exitError(exitCoverage)
 	default:
@@ -161,8 +165,8 @@ func perSecond(n uint64, d time.Duration) float64 { return float64(n) / max(d.Se
 // line is the last line of a walk.
 func (w *walked) line() string {
 	f := w.e.Figures()
-	return fmt.Sprintf("explore bounds=%s complete=%v distinct=%d transitions=%d depth=%d machines=%d memory_mib=%d seconds=%.1f states_per_s=%.0f states_per_cpu_s=%.0f",
-		f.Bounds, w.e.Exhausted(), f.Distinct, f.Transitions, f.Depth, f.Machines, f.Memory>>20, w.took.Seconds(), perSecond(f.Distinct, w.took), perSecond(f.Distinct, w.cpu))
+	return fmt.Sprintf("explore bounds=%s complete=%v distinct=%d transitions=%d depth=%d behind_boundary=%d machines=%d memory_mib=%d seconds=%.1f states_per_s=%.0f states_per_cpu_s=%.0f",
+		f.Bounds, w.e.Exhausted(), f.Distinct, f.Transitions, f.Depth, f.Behind, f.Machines, f.Memory>>20, w.took.Seconds(), perSecond(f.Distinct, w.took), perSecond(f.Distinct, w.cpu))
 }
 
 // walkReport is a walk as JSON.

@@ -84,7 +84,7 @@ func (c *cover) follow(e *Explorer) (bool, *wrong) {
 func (e *Explorer) numbered(tried uint64) bool {
 	for k, b := range e.ballots {
 		for j, c := range e.ballots[:k] {
-			if tried>>k&1 != 0 && tried>>j&1 != 0 && (b.Member == c.Member || less(b, c) != (b.Member < c.Member)) {
+			if tried>>k&1 != 0 && tried>>j&1 != 0 && (b.Member == c.Member || less(b.Ballot, c.Ballot) != (b.Member < c.Member)) {
 				return false
 			}
 		}

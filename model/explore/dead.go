@@ -12,9 +12,10 @@ type post struct {
 	role   core.Role
 	ballot core.Ballot
 	commit core.Instance
+	epoch  core.Instance
 }
 
-func postOf(n *core.Node) post { return post{n.Role(), n.Ballot(), n.Commit()} }
+func postOf(n *core.Node) post { return post{n.Role(), n.Ballot(), n.Commit(), n.Membership().Epoch} }
 
 // in reports whether the node does something in a ballot of its own.
 func (p *post) in(role core.Role, b core.Ballot) bool { return p.role == role && p.ballot == b }
@@ -25,21 +26,38 @@ func (p *post) left(b core.Ballot) bool {
 }
 
 // dead reports whether a message means nothing to a machine any more, nor to whatever
-// will become of it: it is of a ballot below what its disk has promised, or of a try or
-// mastership that is over, or tells of instances that it knows as chosen for good. Such
+// will become of it: it is of a ballot below what its disk has promised, or of a try,
+// mastership or epoch that is over, or tells of instances that it knows as chosen for good. Such
 // messages leave the network (Bounds.Bury), and worlds that differ in nothing else are
 // one. Nobody needs to believe this: a message is buried only if the node, when it is
 // given to it, does nothing; and CheckDead gives all of them to all machines.
-func (e *Explorer) dead(m *machine, msg core.Message) bool {
+func (e *Explorer) dead(m *machine, env *core.Envelope) bool {
 	if e.bounds.Hints > 0 { // whatever comes late is refused then, which is an answer
 		return false
 	}
-	disk := &m.disk.hard
-	passed := func(b core.Ballot) bool { return !less(disk.Promised, b) } // b or a higher one is promised for good
-	known := disk.Commit
+	known := m.disk.hard.Commit
 	if e.bounds.Crashes == 0 {
 		known = m.post.commit
 	}
+	switch {
+	case env.Epoch > known+1: // it tells of a boundary
+		return false
+	case env.Epoch < m.post.epoch && m.post.epoch <= known+1 && !crossesEpochs(env.Msg.Kind()):
+		return true
+	default:
+		return e.outdated(m, env.Msg, known)
+	}
+}
+
+// crossesEpochs says whether a kind of message means anything to a node of a later epoch.
+func crossesEpochs(kind core.MessageKind) bool {
+	return kind == core.KindFetch || kind == core.KindEntries || kind == core.KindRelease || kind == core.KindReport
+}
+
+// outdated is dead within an epoch, for a machine that knows so much as chosen for good.
+func (e *Explorer) outdated(m *machine, msg core.Message, known core.Instance) bool {
+	disk := &m.disk.hard
+	passed := func(b core.Ballot) bool { return !less(disk.Promised, b) } // b or a higher one is promised for good
 	switch x := msg.(type) {
 	case *core.Ask:
 		return passed(x.B)
@@ -88,7 +106,7 @@ func (e *Explorer) CheckDead() (checked uint64, err error) {
 		next := e.successors(m)
 		for place, k := range e.inbox[m.seat] {
 			msg := &e.messages[k]
-			if !e.dead(m, msg.env.Msg) {
+			if !e.dead(m, &msg.env) {
 				continue
 			}
 			checked++
@@ -96,7 +114,7 @@ func (e *Explorer) CheckDead() (checked uint64, err error) {
 				return checked, fmt.Errorf("explore: %s counts as dead to a machine of n%d that does something with it", e.sayMessage(msg.env.Msg), m.seat)
 			}
 			for _, to := range next {
-				if !e.dead(e.machines[to], msg.env.Msg) {
+				if !e.dead(e.machines[to], &msg.env) {
 					return checked, fmt.Errorf("explore: %s (place %d) is dead to a machine of n%d and comes to life again", e.sayMessage(msg.env.Msg), place, m.seat)
 				}
 			}

@@ -144,7 +144,7 @@ func (d *disk) restored(g *core.Genesis) core.Restored {
 func (d *disk) append(dst []byte, e *Explorer) []byte {
 	dst = appendHard(dst, d.hard)
 	dst = appendBallot(dst, d.told)
-	dst = append(append(dst, byte(len(d.setting))), d.setting...)
+	dst = append(binary.AppendUvarint(dst, uint64(len(d.setting))), d.setting...)
 	dst = append(dst, byte(len(d.entries)))
 	for _, x := range d.entries {
 		dst = appendEntry(dst, x.Instance, x.Ballot, x.Value)

@@ -48,3 +48,10 @@ func TestSmallSpacesHaveExactlySoManyWorlds(t *testing.T) {
 
 	}
 }
+
+// A timer that the core gains shifts all words behind it, and the wrong ones would be settled.
+func TestWordsAreTheCoresTimers(t *testing.T) {
+	e, err := New(DefaultBounds())
+	require.NoError(t, err)
+	require.Len(t, e.machines[0].timers, 8*(wordLists+wordsPerPeer*e.bounds.Nodes))
+}

@@ -26,8 +26,9 @@ type bill struct {
 //	agreement   one value is chosen per instance
 //	commit      what a node takes for chosen is
 //	locality    and is on a disk of every datacentre, but for those that are waived
+//	boundary    a ballot has votes in one configuration only
 //
-// Chosen is what a majority of the disks has ever held durably in one ballot: no
+// Chosen is what a majority of the voters' disks has ever held durably in one ballot: no
 // disk forgets a vote here, so nothing about the past needs to be in the world.
 func (e *Explorer) judge(w *world, commits []vote) *wrong {
 	if bad := e.tally(w); bad != nil {
@@ -44,25 +45,30 @@ func (e *Explorer) judge(w *world, commits []vote) *wrong {
 	return e.proposals(w)
 }
 
-func (e *Explorer) majority(seats uint8) bool { return 2*bits.OnesCount8(seats) > e.bounds.Nodes }
+func (e *Explorer) majority(b *bill) bool {
+	return 2*bits.OnesCount8(b.seats&e.voters(b.instance)) > e.bounds.Nodes
+}
 
 // tally counts the votes on all disks into e.bills.
 func (e *Explorer) tally(w *world) *wrong {
 	e.bills = e.bills[:0]
-	for seat := range e.bounds.Nodes {
+	for seat := range e.bounds.seats() {
 		for _, v := range e.machines[w.machines[seat]].disk.votes {
 			e.billOf(v).seats |= 1 << seat
 		}
 	}
+	e.findChange()
 	for k := range e.bills {
 		b := &e.bills[k]
 		for j := range e.bills[:k] {
 			c := &e.bills[j]
 			switch {
+			case c.ballot == b.ballot && e.voters(c.instance) != e.voters(b.instance):
+				return broken("boundary", "ballot %v has votes for instances %d and %d, and other voters decide from %d on", b.ballot, c.instance, b.instance, e.boundary())
 			case c.instance != b.instance:
 			case c.ballot == b.ballot:
 				return broken("one-value", "instance %d has votes in ballot %v for %s and for %s", b.instance, b.ballot, e.named(c.value), e.named(b.value))
-			case c.value != b.value && e.majority(c.seats) && e.majority(b.seats):
+			case c.value != b.value && e.majority(c) && e.majority(b):
 				return broken("agreement", "instance %d: %s is chosen in %v, and %s in %v", b.instance, e.named(c.value), c.ballot, e.named(b.value), b.ballot)
 			}
 		}
@@ -85,7 +91,7 @@ func (e *Explorer) chosen(i core.Instance) *vote {
 	var best *vote
 	for k := range e.bills {
 		b := &e.bills[k]
-		if b.instance == i && e.majority(b.seats) && (best == nil || less(b.ballot, best.ballot)) {
+		if b.instance == i && e.majority(b) && (best == nil || less(b.ballot, best.ballot)) {
 			best = &b.vote
 		}
 	}
@@ -102,7 +108,7 @@ func (e *Explorer) chosenNamed(v *vote) string {
 // proposals looks at all Accepts in the network.
 func (e *Explorer) proposals(w *world) *wrong {
 	e.proposing = e.proposing[:0]
-	for seat := range e.bounds.Nodes {
+	for seat := range e.bounds.seats() {
 		for k, word := range w.inbox[seat] {
 			for word &= e.accepts[seat].word(k); word != 0; word &= word - 1 {
 				msg := e.messages[e.inbox[seat][64*k+bits.TrailingZeros64(word)]].env.Msg.(*core.Accept)

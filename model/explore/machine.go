@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// maxNodes is how many voters a world may have.
+// maxNodes is how many nodes a world may have.
 const maxNodes = 5
 
 // hash is a fingerprint of 128 bits. Those of a world's parts are added up.
@@ -109,6 +109,7 @@ type message struct {
 
 // post returns the number of an envelope, a new one if it is new.
 func (e *Explorer) post(env core.Envelope) uint32 {
+	env.Version = core.Version
 	e.scratch = core.AppendEnvelope(e.scratch[:0], &env)
 	key := string(e.scratch)
 	if k, ok := e.messageOf[key]; ok {
@@ -117,9 +118,9 @@ func (e *Explorer) post(env core.Envelope) uint32 {
 	m := message{env: env, hash: hashOf(e.scratch), to: uint8(env.To), place: uint16(len(e.inbox[env.To])), tries: -1}
 	switch msg := env.Msg.(type) {
 	case *core.Ask:
-		m.tries = e.ballot(msg.B)
+		m.tries = e.ballot(attempt{msg.B, env.Epoch})
 	case *core.Prepare:
-		m.tries = e.ballot(msg.B)
+		m.tries = e.ballot(attempt{msg.B, env.Epoch})
 	case *core.Accept:
 		e.accepts[env.To].add(m.place)
 	default: // asks for no ballot and proposes nothing
@@ -131,8 +132,14 @@ func (e *Explorer) post(env core.Envelope) uint32 {
 	return k
 }
 
+// attempt is a ballot that is asked for, and the epoch in which.
+type attempt struct {
+	core.Ballot
+	epoch core.Instance
+}
+
 // ballot returns the number of a ballot that was asked for.
-func (e *Explorer) ballot(b core.Ballot) int8 {
+func (e *Explorer) ballot(b attempt) int8 {
 	for k, c := range e.ballots {
 		if c == b {
 			return int8(k)
@@ -140,6 +147,9 @@ func (e *Explorer) ballot(b core.Ballot) int8 {
 	}
 	if len(e.ballots) == maxBallots {
 		panic("explore: too many ballots")
+	}
+	if b.epoch != 0 {
+		e.change.later |= 1 << len(e.ballots)
 	}
 	e.ballots = append(e.ballots, b)
 	return int8(len(e.ballots) - 1)

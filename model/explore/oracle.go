@@ -22,8 +22,9 @@ type oracle struct {
 const anyClock = int64(core.Never)
 
 // newOracle takes in how the nodes started.
-func newOracle(nodes int, starts []transition) *oracle {
-	s := spec.Init(&spec.Config{Nodes: nodes, Voters: 1<<nodes - 1, Window: core.DefaultAlpha, HoleFree: true, Runs: true})
+func newOracle(b *Bounds, starts []transition) *oracle {
+	alpha, _ := b.window()
+	s := spec.Init(&spec.Config{Nodes: b.seats(), Voters: 1<<b.Nodes - 1, Window: spec.Inst(alpha), HoleFree: true, Runs: true})
 	for k := range starts {
 		if no := tells(s, &starts[k]); no != "" {
 			panic("explore: the first world is none of the spec's: " + no)
@@ -80,6 +81,9 @@ func (e *Explorer) judged() *wrong {
 		if o.to == o.from {
 			o.from.CopyTo(o.behind)
 			o.to = o.behind
+			if e.change.at != 0 {
+				refine.Changed(o.to, e.change.at, e.boundary(), e.bounds.newIDs())
+			}
 		}
 		if no := tells(o.to, t); no != "" {
 			return &wrong{"spec", no}

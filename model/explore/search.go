@@ -2,7 +2,6 @@ package explore
 
 import (
 	"encoding/binary"
-	"fmt"
 	"math/bits"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -25,7 +24,7 @@ type Explorer struct {
 	accepts     [maxNodes]bitset // the Accepts among them
 	values      []core.Value
 	valueOf     map[string]int32 // looked up, never ranged over
-	ballots     []core.Ballot
+	ballots     []attempt
 	transitions []transition
 	bytes       uint64
 
@@ -37,21 +36,21 @@ type Explorer struct {
 	made      uint64 // transitions
 	found     *Counterexample
 	audit     map[hash]string // a sample of worlds, whole; looked up, never ranged over
+	change    replacement
 
-	scratch   []byte // scratch, other, packed, state and timers only save allocations
-	other     []byte
+	buffers
 	next      machine // that a step may lead to
-	state     []byte
-	timers    []byte
-	packed    []byte
-	from      world // being expanded
-	to        world // one step further
+	from      world   // being expanded
+	to        world   // one step further
 	number    uint32
 	proposed  bool
 	took      []uint32 // transitions that the last step consists of, answers included
 	bills     []bill
 	proposing []proposal
 }
+
+// buffers only save allocations.
+type buffers struct{ scratch, other, state, timers, packed []byte }
 
 // auditMask says which worlds are kept whole, to notice two with one fingerprint.
 const auditMask = 1<<10 - 1
@@ -68,7 +67,7 @@ func New(b Bounds) (*Explorer, error) {
 	}
 	starts := e.begin(&e.to)
 	if b.Spec > 0 {
-		e.oracle = newOracle(b.Nodes, starts)
+		e.oracle = newOracle(&b, starts)
 	}
 	e.arrive(0)
 	e.turn()
@@ -77,24 +76,11 @@ func New(b Bounds) (*Explorer, error) {
 
 // configure makes the nodes' configurations and the genesis that they share.
 func (e *Explorer) configure() error {
-	n := e.bounds.Nodes
-	seats, rule := make([]core.SeatConfig, n), core.RuleMajority
-	e.genesis = &core.Genesis{ClusterID: "explored", Alpha: core.DefaultAlpha, Cluster: core.Incarnation{0xc1}}
-	if e.bounds.Waivers > 0 {
-		rule = core.RuleLocality
-	}
-	e.genesis.Rule = rule
+	var seats []core.SeatConfig
+	e.genesis, seats = e.bounds.cluster()
 	for k := range seats {
-		seats[k].Name = fmt.Sprintf("n%d", k)
-		if rule == core.RuleLocality {
-			seats[k].Datacentre = datacentreOf(k)
-		}
-		e.genesis.Voters = append(e.genesis.Voters, core.Voter{Name: seats[k].Name, Seat: core.Seat(k),
-			Member: core.MemberID(k + 1), Incarnation: core.Incarnation{byte(k + 1)}, Datacentre: seats[k].Datacentre})
-	}
-	for k := range seats {
-		cfg := core.Config{ClusterID: "explored", Seats: seats, Self: core.Seat(k), Incarnation: core.Incarnation{byte(k + 1)},
-			LeasePeriod: core.DefaultLease, Alpha: core.DefaultAlpha, Masters: e.bounds.standers(), Rule: rule}
+		cfg := core.Config{ClusterID: "explored", Seats: seats, Self: core.Seat(k), Incarnation: incarnationOf(k),
+			LeasePeriod: core.DefaultLease, Masters: e.bounds.standers(), Rule: e.genesis.Rule}
 		node, err := core.New(cfg, core.Restored{Genesis: e.genesis, Adopted: e.genesis.VoterSeats()}, at)
 		if err != nil {
 			return err
@@ -161,6 +147,7 @@ func (e *Explorer) go1(s *step) bool {
 // wrong says which rule a step breaks that has led to a world; nil: none.
 func (e *Explorer) wrong(s *step, to *world) *wrong {
 	bad := s.t.wrong
+	e.change.at = 0
 	if bad == nil && (s.t.votes || e.proposed || len(s.t.commits) > 0) {
 		bad = e.judge(to, s.t.commits)
 	}
@@ -185,6 +172,7 @@ func (e *Explorer) arrive(from uint32) {
 	if fresh {
 		e.then.push(e.packed)
 		e.oracle.keep()
+		e.countBehind(&e.to)
 	}
 }
 
@@ -210,7 +198,7 @@ type step struct {
 
 // each calls do for every step of a world that changes something, until it says no.
 func (e *Explorer) each(w *world, do func(*step) bool) {
-	for seat := range e.bounds.Nodes {
+	for seat := range e.bounds.seats() {
 		number := w.machines[seat]
 		m := e.machines[number]
 		for k, word := range w.inbox[seat] {
@@ -237,6 +225,8 @@ func (e *Explorer) allowed(w *world, seat int, in input) bool {
 	switch {
 	case in == inSync:
 		return true
+	case in == inReplace:
+		return e.bounds.Replace > 0
 	case in < inCrash:
 		return e.rings(w, seat, alarms[in-inAlarm].word)
 	case in < inPropose:
@@ -265,7 +255,10 @@ func (e *Explorer) rings(w *world, seat, word int) bool {
 
 // follow makes to the world that a step leads to; false if that is out of bounds.
 func (e *Explorer) follow(w *world, s *step, to *world) bool {
-	w.copyTo(to, e.bounds.Nodes)
+	if s.t.beats && int(w.used[countBeats]) == e.bounds.Beats {
+		return false
+	}
+	w.copyTo(to, e.bounds.seats())
 	if counter := s.counts(); counter >= 0 {
 		e.count(to, counter)
 	}
@@ -275,7 +268,9 @@ func (e *Explorer) follow(w *world, s *step, to *world) bool {
 // counts returns the counter that a step raises; -1: none.
 func (s *step) counts() int {
 	switch {
-	case s.message || s.in == inSync:
+	case s.t.beats:
+		return countBeats
+	case s.message || s.in == inSync || s.in == inReplace:
 		return -1
 	case s.in >= inWaive:
 		return countWaives

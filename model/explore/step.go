@@ -22,8 +22,9 @@ const (
 	maxValues       = 8
 	inHand          = inPropose + maxValues
 	inWaive         = inHand + 1 // and the following: by word
+	inReplace       = inWaive + input(len(words))
 
-	localInputs = inWaive + input(len(words))
+	localInputs = inReplace + 1
 )
 
 // transition is what an input does to a machine.
@@ -36,6 +37,7 @@ type transition struct {
 	outs    []uint32      // messages that left
 	commits []vote        // what this node took for chosen; their ballots are not looked at
 	votes   bool          // more is durable than before
+	beats   bool          // a report has made a master send a further heartbeat
 	wrong   *wrong        // what the machine alone shows to be broken
 	quiet   bool          // neither the node nor what it has written is another
 }
@@ -91,6 +93,8 @@ func (e *Explorer) local(m *machine, in input) transition {
 	switch {
 	case in == inSync:
 		return e.guarded(m, (*run).sync, m.timers)
+	case in == inReplace:
+		return e.guarded(m, (*run).replace, m.timers)
 	case in < inCrash:
 		return e.guarded(m, func(r *run) { r.step(core.Tick{}) }, goesOff(m.timers, alarms[in-inAlarm].word))
 	case in < inPropose:
@@ -128,7 +132,7 @@ func (e *Explorer) guarded(m *machine, do func(*run), timers []byte) transition 
 	r.forget()
 	e.state = r.node.AppendState(e.state[:0])
 	e.timers = r.node.AppendTimers(e.timers[:0])
-	settle(e.timers, e.bounds.Nodes)
+	settle(e.timers, e.bounds.seats())
 	same := bytes.Equal(e.state, m.state) && bytes.Equal(e.timers, m.timers)
 	r.t.quiet = same && !r.wrote && len(r.t.commits) == 0
 	e.next = machine{seat: m.seat, state: m.state, timers: m.timers, disk: r.disk, post: postOf(r.node)}
@@ -174,7 +178,11 @@ func (r *run) broken(check, format string, args ...any) {
 // applies what is chosen, at once.
 func (r *run) step(in core.Input) {
 	before := r.node.Commit()
-	r.carryOut(r.node.Step(at, in))
+	eff := r.node.Step(at, in)
+	if d, ok := in.(core.Deliver); ok && d.Envelope.Msg.Kind() == core.KindReport {
+		r.t.beats = slices.ContainsFunc(eff.Trace, func(e core.Event) bool { return e.Action == core.ActLeaseReq })
+	}
+	r.carryOut(eff)
 	r.committed(before)
 	if c := r.node.Commit(); c > r.node.Applied() {
 		r.carryOut(r.node.Step(at, core.Applied{Through: c}))

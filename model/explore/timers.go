@@ -15,8 +15,8 @@ const (
 
 // words are the numbers that core.Node.AppendTimers writes, by place: the
 // generator of the jitter, now, then the instants. Behind them come how patient the node
-// is, what it last lacked and two means of the pace, eight lease rounds, and per proposal, successor and peer an
-// instant.
+// is, what it last lacked and two means of the pace, eight lease rounds, an instant per proposal and
+// successor, and three per peer.
 const (
 	wordJitter = iota
 	wordNow
@@ -43,6 +43,15 @@ const (
 	wordBeat
 	wordMustBy
 	wordPoint
+	wordDamage
+	wordHeardEnd
+	wordLeap
+	wordReport
+	wordAdmitSince
+	wordFreezeAt
+	wordPoll
+	wordFreezes
+	wordDoubled
 	wordHurry
 	wordGiveWayFor
 	wordLagCommit
@@ -54,6 +63,7 @@ const (
 	wordRounds
 	wordsPerRound = 3
 	leaseRounds   = 8
+	wordsPerPeer  = 3
 	wordLists     = wordRounds + wordsPerRound*leaseRounds
 )
 
@@ -70,7 +80,7 @@ const (
 
 // rests by word. A grant to another has always run out, and no lease counts: see
 // doc.go for what that leaves to others.
-var rests = [wordHurry]rest{
+var rests = [wordAdmitSince]rest{
 	wordProbe: unset, wordNotice: kept, wordLeft: asleep, wordLift: asleep, wordFetch: kept,
 	wordStand: asleep, wordAbstain: over, wordRetry: asleep, wordGiveUp: asleep, wordFit: unset,
 	wordGiveWay: over, wordLag: asleep, // a master may give up at any time anyhow
@@ -78,6 +88,7 @@ var rests = [wordHurry]rest{
 	wordByeAt: asleep, wordByeUntil: asleep,
 	wordGrantEnd: over, wordQuietEnd: over, wordLeaseEnd: over,
 	wordBeat: asleep, wordMustBy: asleep, wordPoint: over,
+	wordDamage: over, wordHeardEnd: over, wordLeap: over, wordReport: asleep,
 }
 
 // settle brings what AppendTimers wrote into the form in which equal bytes mean
@@ -87,20 +98,20 @@ func settle(timers []byte, nodes int) {
 	get := func(word int) core.Instant { return core.Instant(binary.LittleEndian.Uint64(timers[8*word:])) }
 	put(wordJitter, 0)
 	put(wordNow, at)
-	for word := wordProbe; word < wordHurry; word++ {
+	for word := wordProbe; word < wordAdmitSince; word++ {
 		put(word, rests[word].of(get(word)))
 	}
-	for word := wordHurry; word < wordRounds; word++ {
+	for word := wordAdmitSince; word < wordRounds; word++ {
 		put(word, 0)
 	}
 	words := len(timers) / 8
 	for word := wordLists; word < words; word++ {
 		put(word, epoch.of(get(word)))
 	}
-	for word := wordLists; word < words-2*nodes; word++ { // proposals: before any heartbeat
+	for word := wordLists; word < words-(wordsPerPeer+1)*nodes; word++ { // proposals: before any heartbeat
 		put(word, min(get(word), at-1))
 	}
-	for word := words - nodes; word < words; word++ { // peers that owe an answer
+	for word := words - wordsPerPeer*nodes; word < words; word++ { // no peer owes an answer, or was heard lately
 		put(word, 0)
 	}
 }
@@ -141,6 +152,7 @@ var alarms = [...]alarm{
 	{"asks the next node for entries", wordFetch},
 	{"sends a heartbeat", wordBeat},
 	{"ends its wait for a successor", wordHandUntil},
+	{"reports that it has no vote", wordReport},
 }
 
 // goesOff returns the timers with that one due.

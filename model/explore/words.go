@@ -13,7 +13,9 @@ func (e *Explorer) say(s *step) string {
 	switch {
 	case s.message:
 		msg := &e.messages[e.inbox[s.seat][s.place]]
-		return fmt.Sprintf("%s takes %s of n%d", who, e.sayMessage(msg.env.Msg), msg.env.From)
+		return fmt.Sprintf("%s takes %s of %s", who, e.sayMessage(msg.env.Msg), sender(&msg.env))
+	case s.in == inReplace:
+		return fmt.Sprintf("%s proposes that n%d replaces n%d", who, e.bounds.Nodes, e.bounds.Replace-1)
 	case s.in == inSync:
 		return who + " makes its oldest append durable"
 	case s.in < inCrash:
@@ -29,6 +31,13 @@ func (e *Explorer) say(s *step) string {
 	}
 }
 
+func sender(env *core.Envelope) string {
+	if env.Epoch == 0 {
+		return nameOf(int(env.From))
+	}
+	return fmt.Sprintf("n%d in epoch %d", env.From, env.Epoch)
+}
+
 // named is a value as people call it.
 func (e *Explorer) named(k int32) string {
 	v := e.values[k]
@@ -39,6 +48,12 @@ func (e *Explorer) named(k int32) string {
 	}
 	if w, err := v.Waiver(); err == nil {
 		return fmt.Sprintf("%q", w)
+	}
+	if _, m, err := v.Members(); err == nil {
+		return fmt.Sprintf("the change from %d on", m.Change.From)
+	}
+	if v.Kind() == core.KindNoop {
+		return "a no-op"
 	}
 	for round := uint64(0); round < 64; round++ {
 		for member := core.MemberID(0); member <= maxNodes; member++ {
@@ -91,6 +106,10 @@ func (e *Explorer) sayMessage(msg core.Message) string {
 		return fmt.Sprintf("Fetch(%d to %d)", m.From, m.Through)
 	case *core.Entries:
 		return fmt.Sprintf("Entries(commit %d: %s)", m.Commit, e.entries(m.Entries))
+	case *core.Identity:
+		return "Identity"
+	case *core.Report:
+		return fmt.Sprintf("Report(applied %d)", m.Applied)
 	case *core.Release:
 		return fmt.Sprintf("Release(%v)", m.B)
 	case *core.StandNow:

@@ -57,7 +57,7 @@ func (e *Explorer) begin(w *world) (starts []transition) {
 	for k := range e.counts {
 		w.print = w.print.plus(e.counts[k][0])
 	}
-	for seat := range e.bounds.Nodes {
+	for seat := range e.bounds.seats() {
 		r := &run{e: e, seat: uint8(seat)}
 		r.guard(func(r *run) { r.crash(0) })
 		if r.t.wrong != nil {
@@ -67,7 +67,7 @@ func (e *Explorer) begin(w *world) (starts []transition) {
 		starts = append(starts, r.t)
 		r.forget()
 		m := &machine{seat: r.seat, state: r.node.AppendState(nil), timers: r.node.AppendTimers(nil), disk: r.disk, post: postOf(r.node)}
-		settle(m.timers, e.bounds.Nodes)
+		settle(m.timers, e.bounds.seats())
 		w.machines[seat] = e.intern(m)
 		w.print = w.print.plus(m.hash)
 	}
@@ -126,7 +126,7 @@ func (e *Explorer) take(w *world, seat int, t *transition) bool {
 		dirty &^= 1 << k
 		dirty |= e.answer(w, k)
 	}
-	return bits.OnesCount64(w.tried) <= e.bounds.Ballots
+	return e.fewBallots(w.tried)
 }
 
 // answer lets a seat answer whatever it can answer without being changed by it, but
@@ -174,7 +174,7 @@ func (e *Explorer) try(number uint32, place uint16) {
 	t := e.deliver(m, &e.messages[e.inbox[m.seat][place]])
 	m.known.add(place)
 	if t.idle(number) {
-		if e.dead(m, e.messages[e.inbox[m.seat][place]].env.Msg) {
+		if e.dead(m, &e.messages[e.inbox[m.seat][place]].env) {
 			m.dead.add(place)
 		}
 		return
@@ -219,12 +219,12 @@ func (e *Explorer) here(number uint32, in input) *transition {
 
 // pack writes a world: equal bytes, equal world.
 func (e *Explorer) pack(dst []byte, w *world) []byte {
-	for seat := range e.bounds.Nodes {
+	for seat := range e.bounds.seats() {
 		dst = binary.AppendUvarint(dst, uint64(w.machines[seat]))
 	}
 	dst = append(dst, w.used[:]...)
 	dst = binary.AppendUvarint(dst, w.tried)
-	for seat := range e.bounds.Nodes {
+	for seat := range e.bounds.seats() {
 		last := -1
 		for k, word := range w.inbox[seat] {
 			for ; word != 0; word &= word - 1 {
@@ -245,12 +245,12 @@ func (e *Explorer) unpack(b []byte, w *world) []byte {
 		b = b[n:]
 		return v
 	}
-	for seat := range e.bounds.Nodes {
+	for seat := range e.bounds.seats() {
 		w.machines[seat] = uint32(next())
 	}
 	b = b[copy(w.used[:], b):]
 	w.tried = next()
-	for seat := range e.bounds.Nodes {
+	for seat := range e.bounds.seats() {
 		w.inbox[seat] = w.inbox[seat][:0]
 		last := -1
 		for gap := next(); gap != 0; gap = next() {
