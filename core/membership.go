@@ -239,7 +239,7 @@ func (d *decoder) membership() Membership {
 	for left := d.u8(); left > 0 && !d.failed; left-- {
 		m.Retired = append(m.Retired, d.incarnation())
 	}
-	ordered := m.At != 0 && m.Epoch <= m.At && !m.Change.dueAt(m.At)
+	ordered := m.At != 0 && (m.Change.From == 0 || m.Epoch <= m.At && m.At < m.Change.From) // once its change is in force, Epoch is above At
 	d.failed = d.failed || !ordered || !m.wellFormed() || !m.after(m.Change).wellFormed() || m.encodedBytes() > MaxMembershipBytes
 	return m
 }
