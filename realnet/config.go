@@ -17,13 +17,15 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/address"
+	"github.com/openvstorage/arakoon-go/realnet/handshake"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
 // Config is everything that a Server needs to know. Start copies what it keeps.
 type Config struct {
 	ClusterID string
-	Nodes     []Node // every node of the cluster, in any order
+	Nodes     []Node // in any order: the founders; later this node and at least one member
 	Name      string // of this node; one of Nodes
 	// ClusterIncarnation is that of the only cluster that this node may belong to, as its
 	// status shows it; empty: any, or a new one.
@@ -185,8 +187,8 @@ func (c *Config) prepare() error {
 	switch {
 	case c.ClusterID == "":
 		return fmt.Errorf("realnet: the cluster id is empty")
-	case len(c.ClusterID) > maxName:
-		return fmt.Errorf("realnet: the cluster id has %d bytes, at most %d are allowed", len(c.ClusterID), maxName)
+	case len(c.ClusterID) > handshake.MaxName:
+		return fmt.Errorf("realnet: the cluster id has %d bytes, at most %d are allowed", len(c.ClusterID), handshake.MaxName)
 	case c.Home == "" && c.Disk == nil:
 		return fmt.Errorf("realnet: node %q has no home directory", c.Name)
 	case c.self() < 0:
@@ -206,8 +208,8 @@ func (c *Config) prepare() error {
 }
 
 func (c *Config) checkNode(n *Node, self bool) error {
-	if n.Name == "" || len(n.Name) > maxName {
-		return fmt.Errorf("realnet: node name %q has %d bytes, 1 to %d are allowed", n.Name, len(n.Name), maxName)
+	if n.Name == "" || len(n.Name) > handshake.MaxName {
+		return fmt.Errorf("realnet: node name %q has %d bytes, 1 to %d are allowed", n.Name, len(n.Name), handshake.MaxName)
 	}
 	if len(n.IPs) == 0 {
 		return fmt.Errorf("realnet: node %q has no ip", n.Name)
@@ -226,6 +228,14 @@ func (c *Config) checkNode(n *Node, self bool) error {
 // self is the own seat, -1 if the name is unknown.
 func (c *Config) self() int {
 	return slices.IndexFunc(c.Nodes, func(n Node) bool { return n.Name == c.Name })
+}
+
+// node returns the node of that name; nil if the file has none.
+func (c *Config) node(name string) *Node {
+	if i := slices.IndexFunc(c.Nodes, func(n Node) bool { return n.Name == name }); i >= 0 {
+		return &c.Nodes[i]
+	}
+	return nil
 }
 
 // below is a directory of the configuration: dir itself, or below home; the same for
@@ -288,6 +298,32 @@ func (n *Node) addresses(port int) []string {
 	return a
 }
 
+// logged is the node's address for the replicated log; "" if it would be of no use to others.
+func (n *Node) logged() string {
+	if n.PeerPort == 0 || slices.ContainsFunc(n.IPs, address.Wildcard) {
+		return ""
+	}
+	return readable(address.Address{IPs: n.IPs, ClientPort: n.ClientPort, MessagingPort: n.PeerPort, AdminPort: n.AdminPort, AdminIP: n.AdminIP})
+}
+
+// announcement is what a node that listens at an address tells its peers in the handshake.
+func (n *Node) announcement(listens net.Addr) string {
+	a := address.Address{IPs: n.IPs, MessagingPort: n.PeerPort}
+	if tcp, ok := listens.(*net.TCPAddr); ok && n.PeerPort == 0 {
+		a.MessagingPort = tcp.Port
+	}
+	return readable(a)
+}
+
+// readable is the text of an address, or "" if others would refuse it: a node with a very long
+// list of names is still reached by its peers' files.
+func readable(a address.Address) string {
+	if _, err := address.Parse(a.String()); err != nil {
+		return ""
+	}
+	return a.String()
+}
+
 // listenAddresses are where the node itself listens for one of its ports. Behind a name
 // that is every address of the machine, which may know itself by another one than the
 // others do; only localhost is what it says.
@@ -311,7 +347,7 @@ func (c *Config) coreConfig(seed uint64) core.Config {
 		if slices.Contains(c.Preferred, n.Name) {
 			cc.Preferred = cc.Preferred.With(core.Seat(i))
 		}
-		cc.Seats = append(cc.Seats, core.SeatConfig{Name: n.Name, Datacentre: n.Datacentre, Learner: n.Learner, Witness: n.Witness})
+		cc.Seats = append(cc.Seats, core.SeatConfig{Name: n.Name, Datacentre: n.Datacentre, Learner: n.Learner, Witness: n.Witness, Address: n.logged()})
 	}
 	return cc
 }

@@ -69,8 +69,8 @@ func digestFailing(_ *Server, st *replica.Status) string {
 
 // versionFailing: the others have gone on to a version that this build doesn't speak.
 func versionFailing(s *Server, _ *replica.Status) string {
-	for _, p := range s.peers.peers {
-		if p != nil && !p.connected() {
+	for _, p := range s.peers.all() {
+		if p.expected.Load() && !p.connected() {
 			if why := p.outdated.Load(); why != nil {
 				return *why
 			}

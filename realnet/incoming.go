@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
+	"github.com/openvstorage/arakoon-go/realnet/route"
 )
 
 // What a connection may ask of this node before it has brought a message for its present
@@ -30,11 +30,13 @@ const bothOpen = 15 * time.Second
 // side: were the newest to end the others, anybody who knows a name could cut nodes apart. One
 // that leads nowhere any more is ended by TCP.
 type incoming struct {
-	conn  net.Conn
-	over  chan struct{} // closed when the connection has to make way
-	from  core.Seat     // as its hello says; NoSeat before that. Guarded by the transport's mu
-	place *place
-	spoke atomic.Int64 // when it brought its first message, in ns since the process started; 0: none yet
+	conn    net.Conn
+	over    chan struct{} // closed when the connection has to make way
+	peer    *peer         // as its hello says; nil before that
+	version byte
+	caller  route.Caller // guarded by the peer's mu
+	place   *place
+	spoke   atomic.Int64 // when it brought its first message, in ns since the process started; 0: none yet
 }
 
 // heard notes that the connection brought messages.
@@ -52,7 +54,7 @@ func (in *incoming) beside(younger *incoming) bool {
 
 // prove reads a connection until the next frame begins with a message for this node's present
 // incarnation. What comes before is delivered as far as the limits above allow.
-func (t *transport) prove(in *incoming, from core.Seat, version byte, fr *frame.Reader) error {
+func (t *transport) prove(in *incoming, fr *frame.Reader) error {
 	for n := 0; ; n++ {
 		size, to, err := fr.Addressee()
 		if err != nil || to == t.own {
@@ -64,7 +66,7 @@ func (t *transport) prove(in *incoming, from core.Seat, version byte, fr *frame.
 		if size > unprovenFrame {
 			err = fr.PassOver(unprovenPiece, func() bool { return t.turn(in) })
 		} else {
-			err = t.introduce(in, from, version, fr)
+			err = t.deliverFirst(in, fr)
 		}
 		if err != nil {
 			return err
@@ -87,14 +89,14 @@ func (t *transport) turn(in *incoming) bool {
 	return false
 }
 
-// introduce delivers the first messages of a frame.
-func (t *transport) introduce(in *incoming, from core.Seat, version byte, fr *frame.Reader) error {
-	envs, size, err := t.nextFrame(nil, fr, from, version)
+// deliverFirst delivers the first messages of a frame.
+func (t *transport) deliverFirst(in *incoming, fr *frame.Reader) error {
+	envs, size, err := t.nextFrame(nil, fr, in)
 	if err != nil {
 		return err
 	}
 	in.heard()
-	if len(envs) > 0 && !t.deliver(envs[:min(len(envs), unprovenMessages)], size) {
+	if len(envs) > 0 && !t.deliver(in.peer.name, envs[:min(len(envs), unprovenMessages)], size) {
 		return net.ErrClosed
 	}
 	return nil
@@ -107,35 +109,5 @@ func (t *transport) pause(d time.Duration) bool {
 		return true
 	case <-t.ctx.Done():
 		return false
-	}
-}
-
-// doubles returns the addresses of two processes that both say that they are a peer, ""
-// if there is only one, as it should be.
-func (t *transport) doubles(seat core.Seat) (one, other string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for a := range t.incoming {
-		for b := range t.incoming {
-			if a.from == seat && b.from == seat && a.beside(b) {
-				return a.conn.RemoteAddr().String(), b.conn.RemoteAddr().String()
-			}
-		}
-	}
-	return "", ""
-}
-
-// warnOfDoubles looks once a second whether somebody else speaks in the name of a peer, and
-// logs it: of the two, only the one at the configured address gets answers.
-func (t *transport) warnOfDoubles() {
-	for t.pause(time.Second) {
-		for seat, p := range t.peers {
-			if p == nil {
-				continue
-			}
-			if one, other := t.doubles(core.Seat(seat)); one != "" {
-				p.warn.warn(p.doubled, "addresses", one+" and "+other, "next", "end the one that should not run")
-			}
-		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/handshake"
 )
 
 // oneEndpoint is n0, to which the test speaks in the name of n1.
@@ -23,11 +24,11 @@ func oneEndpoint(t *testing.T) *endpoint {
 func connectAs(t *testing.T, e *endpoint) net.Conn {
 	t.Helper()
 	conn := dialRaw(t, e)
-	_, err := conn.Write(appendHello(nil, hello{1, 1, "ricky", "n1", "n0"}))
+	_, err := conn.Write(handshake.AppendHello(nil, hello(2, 2, "ricky", "n1", "n0")))
 	require.NoError(t, err)
-	msg, _, err := readHandshake(conn)
+	msg, _, err := handshake.Read(conn)
 	require.NoError(t, err)
-	version, reason, err := decodeWelcome(msg)
+	version, reason, err := handshake.DecodeWelcome(msg)
 	require.NoError(t, err)
 	require.NotZero(t, version, reason)
 	return conn
@@ -39,7 +40,7 @@ func say(t *testing.T, conn net.Conn, envs ...core.Envelope) {
 	for i := range envs {
 		msgs = append(msgs, core.AppendEnvelope(nil, &envs[i]))
 	}
-	_, err := conn.Write(frameOf(1, msgs...))
+	_, err := conn.Write(frameOf(2, msgs...))
 	require.NoError(t, err)
 }
 
@@ -99,8 +100,7 @@ func TestIncoming_TwoProcessesInOneNameAreLogged(t *testing.T) {
 	eventually(t, "delivery", func() bool { return len(e.received()) == 1 })
 	say(t, younger, chosen(1, 0, 2))
 	eventually(t, "delivery", func() bool { return len(e.received()) == 2 })
-	one, _ := e.doubles(1)
-	require.Empty(t, one, "a peer that has made a new connection is no second process")
+	require.Empty(t, e.named("n1").doubles(), "a peer that has made a new connection is no second process")
 
 	e.transport.mu.Lock()
 	for in := range e.incoming { // as if that had been long ago
@@ -110,14 +110,14 @@ func TestIncoming_TwoProcessesInOneNameAreLogged(t *testing.T) {
 	want := `msg="two processes say that they are n1" peer=n1 addresses="` + older.LocalAddr().String() + " and " + younger.LocalAddr().String()
 	eventually(t, want, func() bool { return strings.Contains(e.logs.String(), want) })
 	_ = younger.Close()
-	eventually(t, "one is left", func() bool { one, _ := e.doubles(1); return one == "" })
+	eventually(t, "one is left", func() bool { return e.named("n1").doubles() == "" })
 }
 
 // A peer shows at once that it is one, also if it has nothing to say: strangers don't take its
 // place.
 func TestIncoming_APeerWithNothingToSayIsKnown(t *testing.T) {
 	es := endpoints(t, 2, nil)
-	eventually(t, "connection", func() bool { return es[1].peers[0].connected() })
+	eventually(t, "connection", func() bool { return es[1].named("n0").connected() })
 	es[1].send([]core.Envelope{chosen(1, 0, 1)})
 	eventually(t, "delivery", func() bool { return len(es[0].received()) == 1 })
 	known := func() (n int) {

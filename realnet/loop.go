@@ -23,6 +23,7 @@ type loop struct {
 	mail    *mailbox
 	workers *workers
 	raise   func(version byte, since core.Instance) // what the cluster speaks
+	learn   func(directory)
 	send    func([]core.Envelope)
 	answer  func([]replica.Answer)
 	now     func() core.Instant
@@ -30,6 +31,8 @@ type loop struct {
 
 	timer *time.Timer
 	armed core.Instant // when the timer fires; Never: it has fired
+
+	known directory // what learn was told last
 
 	leads core.Instant // since when the Replica leads; Never: it didn't at the end of the last turn
 
@@ -57,7 +60,8 @@ const lookEvery = 100 * time.Millisecond
 
 // newLoop prepares a loop; publish makes a status available from the start.
 func newLoop(r *replica.Replica, mail *mailbox, w *workers, now func() core.Instant, log *slog.Logger) *loop {
-	l := &loop{raise: func(byte, core.Instance) {}, r: r, mail: mail, workers: w, now: now, log: log, armed: core.Never, leads: core.Never}
+	l := &loop{raise: func(byte, core.Instance) {}, learn: func(directory) {}, known: directory{seats: r.Peers()},
+		r: r, mail: mail, workers: w, now: now, log: log, armed: core.Never, leads: core.Never}
 	l.timer = time.NewTimer(time.Hour)
 	l.timer.Stop()
 	l.figures.Store(&figures{})
@@ -108,7 +112,9 @@ func (l *loop) leadsSince(now core.Instant) core.Instant {
 func (l *loop) hand(in *inputs, now core.Instant) {
 	l.finish(in, now)
 	for i := range in.peers {
-		l.r.Deliver(now, in.peers[i])
+		if l.known.seats[in.peers[i].From].Name == in.senders[i] { // else the seat went to another node meanwhile
+			l.r.Deliver(now, in.peers[i])
+		}
 	}
 	for _, f := range in.admin {
 		f(l.r, now)
@@ -145,6 +151,9 @@ func (l *loop) start(jobs []*replica.Job) {
 // carryOut does what an Output asks, in its order.
 func (l *loop) carryOut(out *replica.Output) {
 	l.raise(out.Version, out.Since)
+	if out.Peers != nil {
+		l.takePeers(out.Peers)
+	}
 	if len(out.Send) > 0 {
 		l.send(out.Send)
 	}
@@ -152,6 +161,28 @@ func (l *loop) carryOut(out *replica.Output) {
 	if len(out.Answers) > 0 {
 		l.answer(out.Answers)
 	}
+}
+
+// takePeers passes the table of seats on.
+func (l *loop) takePeers(seats []core.Peer) {
+	l.known.seats = slices.Clone(seats)
+	l.learn(l.known)
+}
+
+// meet asks the Replica to give a name a seat, from any goroutine. The channel is closed when the
+// transport has the outcome.
+func (l *loop) meet(name string) <-chan struct{} {
+	done := make(chan struct{})
+	err := l.mail.putAdmin(func(r *replica.Replica, now core.Instant) {
+		if r.Meet(now, name) != core.NoSeat {
+			l.takePeers(r.Peers())
+		}
+		close(done)
+	})
+	if err != nil {
+		close(done)
+	}
+	return done
 }
 
 // takeBack gives the Replica the last results, once the loop has ended and no job
@@ -175,6 +206,10 @@ func (l *loop) publishDue(now, wake core.Instant) core.Instant {
 
 func (l *loop) publish(now core.Instant) {
 	st := l.r.Status(now)
+	if st.Cluster != l.known.cluster || !slices.Equal(st.Members.Retired, l.known.retired) {
+		l.known.cluster, l.known.retired = st.Cluster, st.Members.Retired
+		l.learn(l.known)
+	}
 	l.pace.look(now, &st)
 	l.behind.Store(l.pace.behind)
 	l.tell(l.published.Swap(&st), &st)

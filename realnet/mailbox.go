@@ -15,6 +15,7 @@ var errStopped = errors.New("the server has stopped")
 type inputs struct {
 	finished []*replica.Job
 	peers    []core.Envelope
+	senders  []string // of peers, by name
 	admin    []func(*replica.Replica, core.Instant)
 	calls    []*call
 	stop     bool
@@ -26,7 +27,7 @@ func (in *inputs) reset() {
 	clear(in.peers)
 	clear(in.admin)
 	clear(in.calls)
-	*in = inputs{finished: in.finished[:0], peers: in.peers[:0], admin: in.admin[:0], calls: in.calls[:0]}
+	*in = inputs{finished: in.finished[:0], peers: in.peers[:0], senders: in.senders[:0], admin: in.admin[:0], calls: in.calls[:0]}
 }
 
 // mailbox is where inputs wait for the loop: two sets of slices that change
@@ -83,7 +84,7 @@ func (m *mailbox) putCalls(calls []*call) error {
 
 // putPeers takes messages of size bytes from a peer, and waits while too many
 // are there. False: the mailbox is closed.
-func (m *mailbox) putPeers(envs []core.Envelope, size int) bool {
+func (m *mailbox) putPeers(from string, envs []core.Envelope, size int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for m.peerBytes > 0 && m.peerBytes+size > m.maxBytes && !m.closed {
@@ -93,6 +94,9 @@ func (m *mailbox) putPeers(envs []core.Envelope, size int) bool {
 		return false
 	}
 	m.in.peers = append(m.in.peers, envs...)
+	for range envs {
+		m.in.senders = append(m.in.senders, from)
+	}
 	m.peerBytes += size
 	m.signal()
 	return true

@@ -26,7 +26,7 @@ func TestMailbox_OneWakeUpPerDrain(t *testing.T) {
 	m := newMailbox(Limits{MailboxCalls: 100, MailboxBytes: 1000})
 	require.False(t, awake(m))
 	require.NoError(t, m.putCalls(callsOf(2, 10)))
-	require.True(t, m.putPeers(make([]core.Envelope, 3), 10))
+	require.True(t, m.putPeers("n1", make([]core.Envelope, 3), 10))
 	require.NoError(t, m.putAdmin(func(*replica.Replica, core.Instant) {}))
 	m.putFinished(nil)
 	require.True(t, awake(m))
@@ -63,10 +63,10 @@ func TestMailbox_CallsAreTakenAllOrNone(t *testing.T) {
 
 func TestMailbox_PeersWaitForRoom(t *testing.T) {
 	m := newMailbox(Limits{MailboxCalls: 10, MailboxBytes: 1000})
-	require.True(t, m.putPeers(make([]core.Envelope, 1), 5000), "one large message must pass")
+	require.True(t, m.putPeers("n1", make([]core.Envelope, 1), 5000), "one large message must pass")
 	var wg sync.WaitGroup
-	wg.Go(func() { m.putPeers(make([]core.Envelope, 2), 600) })
-	wg.Go(func() { m.putPeers(make([]core.Envelope, 2), 600) })
+	wg.Go(func() { m.putPeers("n1", make([]core.Envelope, 2), 600) })
+	wg.Go(func() { m.putPeers("n1", make([]core.Envelope, 2), 600) })
 	got := 0
 	for got < 5 {
 		<-m.wake
@@ -81,9 +81,9 @@ func TestMailbox_PeersWaitForRoom(t *testing.T) {
 func TestMailbox_StopReleasesAndRefusesEverybody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMailbox(Limits{MailboxCalls: 10, MailboxBytes: 1000})
-		require.True(t, m.putPeers(nil, 900))
+		require.True(t, m.putPeers("n1", nil, 900))
 		accepted := make(chan bool, 1)
-		go func() { accepted <- m.putPeers(make([]core.Envelope, 1), 200) }()
+		go func() { accepted <- m.putPeers("n1", make([]core.Envelope, 1), 200) }()
 		synctest.Wait() // it waits for room now
 		m.stop()
 		require.False(t, <-accepted)

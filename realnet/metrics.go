@@ -280,8 +280,8 @@ func (m *metrics) peers(c collecting, st *replica.Status) {
 	for _, kind := range slices.Sorted(maps.Keys(stats)) {
 		c.value(mTransport, float64(stats[kind]), kind)
 	}
-	for _, p := range m.s.peers.peers {
-		if p != nil {
+	for _, p := range m.s.peers.all() {
+		if p.expected.Load() { // no alarm for a node that was removed
 			c.flag(mConnected, p.connected(), p.name)
 			if d, ok := p.roundTrip(); ok {
 				c.value(mRoundTrip, d.Seconds(), p.name)

@@ -151,9 +151,11 @@ func (s *Server) start(ls *listeners) {
 	s.clientAddrs, s.peerAddrs = addrsOf(ls.client), addrsOf(ls.peer)
 	s.workers = startWorkers(s.mail.putFinished)
 	s.loop = newLoop(s.replica, s.mail, s.workers, machine.BootClock, s.cfg.Log)
-	s.peers = startTransport(&s.cfg, s.status().Incarnation, ls.peer, s.mail.putPeers)
+	s.peers = newTransport(&s.cfg, s.status().Incarnation, ls.peer, s.mail.putPeers, s.loop.meet)
+	s.peers.learn(s.loop.known)
+	s.peers.start()
 	s.loop.store = s.store
-	s.loop.raise, s.loop.send = s.peers.cluster.raise, s.peers.send
+	s.loop.raise, s.loop.learn, s.loop.send = s.peers.cluster.raise, s.peers.learn, s.peers.send
 	s.loop.answer = deliverAnswers
 	s.service = startService(s, ls.client)
 	if len(ls.admin) > 0 {

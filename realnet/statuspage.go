@@ -220,8 +220,8 @@ func (s *Server) briefPage() StatusPage {
 	v := s.votes(&st)
 	p.Vote, p.VotesLeft, p.VotesNeeded, p.Votes = st.Vote.String(), v.Left, v.Needed, v.String()
 	p.protocol(&st.Protocol)
-	for _, peer := range s.peers.peers {
-		if peer != nil && peer.connected() {
+	for _, peer := range s.peers.all() {
+		if peer.connected() {
 			p.Connected = append(p.Connected, peer.name)
 		}
 	}
@@ -243,9 +243,9 @@ func (s *Server) peerTrouble(st *replica.ProtocolStatus) []string {
 	if st.TooFar != "" {
 		trouble = append(trouble, st.TooFar)
 	}
-	for seat, peer := range s.peers.peers {
-		if one, other := s.peers.doubles(core.Seat(seat)); one != "" {
-			trouble = append(trouble, fmt.Sprintf("%s: %s and %s", peer.doubled, one, other))
+	for _, peer := range s.peers.all() {
+		if both := peer.doubles(); both != "" {
+			trouble = append(trouble, fmt.Sprintf("%s: %s", peer.doubled, both))
 		}
 	}
 	return trouble

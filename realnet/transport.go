@@ -14,6 +14,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
+	"github.com/openvstorage/arakoon-go/realnet/handshake"
 )
 
 // Times of the peer transport.
@@ -31,15 +32,17 @@ const (
 // transport carries envelopes between this node and its peers: per peer one
 // connection dialled by us, to send, and one dialled by it, to receive.
 type transport struct {
-	cfg     *Config
-	self    core.Seat
-	own     core.Incarnation                          // of this node's log directory
-	deliver func(envs []core.Envelope, size int) bool // may block; false: stopped
-	log     *slog.Logger
-	warn    *warnings
+	cfg      *Config
+	self     core.Seat
+	own      core.Incarnation // of this node's log directory
+	identity handshake.Identity
+	deliver  func(from string, envs []core.Envelope, size int) bool // may block; false: stopped
+	meet     func(name string) (done <-chan struct{})               // asks for a seat in the table
+	log      *slog.Logger
+	warn     *warnings
 
 	cluster   clusterVersion
-	peers     []*peer // by seat; nil for the own seat
+	table     atomic.Pointer[peerTable]
 	ctx       context.Context
 	cancel    context.CancelFunc
 	listeners []net.Listener
@@ -94,44 +97,43 @@ func (s *transportStats) countFrameError(err error) bool {
 	return false
 }
 
-// startTransport listens, dials the peers and returns at once. own is the incarnation that
-// peers must know of this node.
-func startTransport(cfg *Config, own core.Incarnation, listeners []net.Listener, deliver func([]core.Envelope, int) bool) *transport {
-	t := &transport{cfg: cfg, self: core.Seat(cfg.self()), own: own, deliver: deliver, log: cfg.Log,
-		warn: newWarnings(cfg.Log), listeners: listeners,
-		peers:    make([]*peer, len(cfg.Nodes)),
+// newTransport returns a transport without peers: learn brings them. own is the incarnation that
+// they must know of this node.
+func newTransport(cfg *Config, own core.Incarnation, listeners []net.Listener,
+	deliver func(string, []core.Envelope, int) bool, meet func(string) <-chan struct{}) *transport {
+	t := &transport{cfg: cfg, self: core.Seat(cfg.self()), own: own, deliver: deliver, meet: meet, log: cfg.Log,
+		identity: handshake.Identity{Disk: handshake.FingerprintOf(own), Address: cfg.node(cfg.Name).announcement(listeners[0].Addr())},
+		warn:     newWarnings(cfg.Log), listeners: listeners,
 		places:   newAdmission("messaging", cfg.Limits.PeerConnects, cfg.Log),
 		turns:    make(chan struct{}, 1),
 		incoming: make(map[*incoming]struct{})}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	for i := range cfg.Nodes {
-		if core.Seat(i) == t.self {
-			continue
-		}
-		n := &cfg.Nodes[i]
-		t.peers[i] = newPeer(t, n)
-		t.wg.Go(t.peers[i].run)
-	}
-	for _, l := range listeners {
+	t.table.Store(&peerTable{})
+	return t
+}
+
+// start takes connections in, and returns at once.
+func (t *transport) start() {
+	for _, l := range t.listeners {
 		t.wg.Go(func() { t.accept(l) })
 	}
 	t.wg.Go(t.warnOfDoubles)
-	return t
 }
 
 // send queues messages for the peers that they are addressed to, those of one
 // peer in one frame as far as it goes. It never blocks.
 func (t *transport) send(envs []core.Envelope) {
+	peers := t.table.Load().peers
 	var touched core.SeatSet
 	for i := range envs {
 		e := &envs[i]
-		if int(e.To) >= len(t.peers) || t.peers[e.To] == nil {
-			panic(fmt.Sprintf("realnet: message to seat %d of %d", e.To, len(t.peers)))
+		if int(e.To) >= len(peers) || peers[e.To] == nil {
+			panic(fmt.Sprintf("realnet: message to seat %d of %d", e.To, len(peers)))
 		}
-		t.peers[e.To].add(e)
+		peers[e.To].add(e)
 		touched = touched.With(e.To)
 	}
-	for seat, p := range t.peers {
+	for seat, p := range peers {
 		if touched.Has(core.Seat(seat)) {
 			p.flush()
 		}
@@ -150,11 +152,6 @@ func (t *transport) close() {
 		_ = in.conn.Close()
 	}
 	t.mu.Unlock()
-	for _, p := range t.peers {
-		if p != nil {
-			p.close()
-		}
-	}
 	t.wg.Wait()
 }
 

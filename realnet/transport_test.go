@@ -17,6 +17,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
+	"github.com/openvstorage/arakoon-go/realnet/handshake"
 )
 
 const patience = 20 * time.Second // how long a condition may take to come true
@@ -39,7 +40,7 @@ type endpoint struct {
 	gate chan struct{} // if set, deliveries wait for it
 }
 
-func (e *endpoint) deliver(envs []core.Envelope, _ int) bool {
+func (e *endpoint) deliver(_ string, envs []core.Envelope, _ int) bool {
 	e.mu.Lock()
 	gate := e.gate
 	e.mu.Unlock()
@@ -127,12 +128,13 @@ func endpoints(t *testing.T, n int, edit func(i int, c *Config)) []*endpoint {
 
 func startEndpoint(cfg *Config, l net.Listener, logs *lockedBuffer) *endpoint {
 	e := &endpoint{cfg: cfg, logs: logs}
-	ready := make(chan struct{})
-	e.transport = startTransport(cfg, ownIncarnation, []net.Listener{l}, func(envs []core.Envelope, size int) bool {
-		<-ready
-		return e.deliver(envs, size)
-	})
-	close(ready)
+	e.transport = newTransport(cfg, ownIncarnation, []net.Listener{l}, e.deliver, func(string) <-chan struct{} { return nil })
+	var d directory
+	for _, n := range cfg.Nodes {
+		d.seats = append(d.seats, core.Peer{Name: n.Name})
+	}
+	e.learn(d)
+	e.start()
 	return e
 }
 
@@ -146,7 +148,7 @@ func chosen(from, to core.Seat, i core.Instance) core.Envelope {
 func TestTransport_DeliversInOrderToEachPeer(t *testing.T) {
 	es := endpoints(t, 3, nil)
 	eventually(t, "connections", func() bool {
-		return es[0].peers[1].connected() && es[0].peers[2].connected()
+		return es[0].named("n1").connected() && es[0].named("n2").connected()
 	})
 	const n = 2000
 	var envs []core.Envelope
@@ -165,7 +167,7 @@ func TestTransport_DeliversInOrderToEachPeer(t *testing.T) {
 
 func TestTransport_LargeMessagesAndManyFrames(t *testing.T) {
 	es := endpoints(t, 2, nil)
-	eventually(t, "connection", func() bool { return es[0].peers[1].connected() })
+	eventually(t, "connection", func() bool { return es[0].named("n1").connected() })
 	var want []int
 	for i, size := range []int{frame.Soft + 1, 10, 30 << 20, 64 << 10, 0} {
 		v := make(core.Value, size)
@@ -180,15 +182,15 @@ func TestTransport_LargeMessagesAndManyFrames(t *testing.T) {
 
 func TestTransport_ReconnectsWhenThePeerComesBack(t *testing.T) {
 	es := endpoints(t, 2, nil)
-	eventually(t, "connection", func() bool { return es[0].peers[1].connected() })
+	eventually(t, "connection", func() bool { return es[0].named("n1").connected() })
 	addr := es[1].listeners[0].Addr().String()
 	es[1].close()
-	eventually(t, "the loss is noticed", func() bool { return !es[0].peers[1].connected() })
+	eventually(t, "the loss is noticed", func() bool { return !es[0].named("n1").connected() })
 	es[0].send([]core.Envelope{chosen(0, 1, 1)})
 	require.EqualValues(t, 1, es[0].stats.dropped.Load(), "a message without a connection is dropped and counted")
 
 	es[1] = startEndpoint(es[1].cfg, localListener(t, addr), es[1].logs)
-	eventually(t, "both ways are back", func() bool { return es[0].peers[1].connected() && es[1].peers[0].connected() })
+	eventually(t, "both ways are back", func() bool { return es[0].named("n1").connected() && es[1].named("n0").connected() })
 	es[0].send([]core.Envelope{chosen(0, 1, 2)})
 	eventually(t, "delivery", func() bool { return len(es[1].received()) == 1 })
 	require.Equal(t, chosen(0, 1, 2), es[1].received()[0], "an old message came through")
@@ -200,7 +202,7 @@ func TestTransport_FullQueueDropsAndCounts(t *testing.T) {
 	es[1].mu.Lock()
 	es[1].gate = gate
 	es[1].mu.Unlock()
-	eventually(t, "connection", func() bool { return es[0].peers[1].connected() })
+	eventually(t, "connection", func() bool { return es[0].named("n1").connected() })
 	big := core.Envelope{From: 0, To: 1, ToInc: ownIncarnation, Msg: &core.Accept{Values: []core.Value{make(core.Value, 256<<10)}}}
 	sent := 0
 	for es[0].stats.dropped.Load() == 0 && sent < 1000 { // sockets buffer some megabytes
@@ -208,7 +210,7 @@ func TestTransport_FullQueueDropsAndCounts(t *testing.T) {
 		sent++
 	}
 	require.NotZero(t, es[0].stats.dropped.Load(), "%d messages of 256 KiB fitted into 1 MiB", sent)
-	p := es[0].peers[1]
+	p := es[0].named("n1")
 	p.mu.Lock()
 	queued := len(p.buf)
 	p.mu.Unlock()
@@ -224,13 +226,13 @@ func TestTransport_AFullSocketLosesAndMixesNothing(t *testing.T) {
 	es[1].mu.Lock()
 	es[1].gate = gate
 	es[1].mu.Unlock()
-	eventually(t, "connection", func() bool { return es[0].peers[1].connected() })
+	eventually(t, "connection", func() bool { return es[0].named("n1").connected() })
 	// Small enough to be written by send itself, and more of them than sockets hold.
 	const n, size = 800, 16 << 10
 	for i := range core.Instance(n) {
 		es[0].send([]core.Envelope{{From: 0, To: 1, ToInc: ownIncarnation, Msg: &core.Accept{From: i, Values: []core.Value{make(core.Value, size)}}}})
 	}
-	p := es[0].peers[1]
+	p := es[0].named("n1")
 	p.mu.Lock()
 	waits := p.writing || len(p.buf) > 0
 	p.mu.Unlock()
@@ -259,19 +261,19 @@ func TestTransport_RefusalsNameNothing(t *testing.T) {
 		c.Nodes = append(c.Nodes, Node{Name: "n1", IPs: []string{"127.0.0.1"}, PeerPort: 1})
 	})
 	for _, c := range []struct {
-		h      hello
+		h      handshake.Hello
 		logged string
 	}{
-		{hello{1, 1, "other", "n1", "n0"}, `belongs to cluster \"ricky\", \"n1\" to \"other\"`},
-		{hello{1, 1, "ricky", "n1", "n1"}, `this node is \"n0\", \"n1\" looks for \"n1\"`},
-		{hello{1, 1, "ricky", "n7", "n0"}, `node \"n7\" is no peer`},
+		{hello(2, 2, "other", "n1", "n0"), `belongs to cluster \"ricky\", \"n1\" to \"other\"`},
+		{hello(2, 2, "ricky", "n1", "n1"), `this node is \"n0\", \"n1\" looks for \"n1\"`},
+		{hello(2, 2, "ricky", "n7", "n0"), `node \"n7\" is no peer`},
 	} {
 		conn := dialRaw(t, es[0])
-		_, err := conn.Write(appendHello(nil, c.h))
+		_, err := conn.Write(handshake.AppendHello(nil, c.h))
 		require.NoError(t, err)
-		msg, _, err := readHandshake(conn)
+		msg, _, err := handshake.Read(conn)
 		require.NoError(t, err)
-		version, reason, err := decodeWelcome(msg)
+		version, reason, err := handshake.DecodeWelcome(msg)
 		require.NoError(t, err)
 		require.Zero(t, version)
 		require.Equal(t, refusedText, reason)
@@ -285,10 +287,24 @@ func TestTransport_RefusalsNameNothing(t *testing.T) {
 func TestTransport_WrongClusterNeverConnects(t *testing.T) {
 	es := endpoints(t, 2, func(i int, c *Config) { c.ClusterID = fmt.Sprint("cluster", i) })
 	eventually(t, "refusals", func() bool { return es[0].stats.refused.Load() > 0 && es[1].stats.refused.Load() > 0 })
-	require.False(t, es[0].peers[1].connected())
+	require.False(t, es[0].named("n1").connected())
 	eventually(t, "the reason in the log", func() bool {
 		return strings.Contains(es[0].logs.String(), `this node belongs to cluster`)
 	})
+}
+
+// frameOf builds a frame of messages.
+func frameOf(version byte, msgs ...[]byte) []byte {
+	b := frame.Begin(nil, version)
+	for _, m := range msgs {
+		b = frame.AppendMessage(b, func(b []byte) []byte { return append(b, m...) })
+	}
+	frame.End(b, 0)
+	return b
+}
+
+func hello(oldest, newest byte, cluster, from, to string) handshake.Hello {
+	return handshake.Hello{Oldest: oldest, Newest: newest, Cluster: cluster, From: from, To: to}
 }
 
 // endedFrame is a frame whose body, from the version on, is b.
@@ -305,9 +321,10 @@ func TestTransport_BadFramesDropTheConnection(t *testing.T) {
 	st := &es[0].stats
 	envelope := func(from, to core.Seat) []byte {
 		e := chosen(from, to, 1)
+		e.Version = 2 // whose seats are checked
 		return core.AppendEnvelope(nil, &e)
 	}
-	flipped := frameOf(1, envelope(1, 0))
+	flipped := frameOf(2, envelope(1, 0))
 	flipped[20] ^= 1
 	for _, c := range []struct {
 		what  string
@@ -317,16 +334,16 @@ func TestTransport_BadFramesDropTheConnection(t *testing.T) {
 		{"length", []byte{255, 255, 255, 255, 0, 0, 0, 0, 0, 0, 0, 0, 1}, st.badLength.Load},
 		{"crc", flipped, st.badCRC.Load},
 		{"version", frameOf(7, envelope(1, 0)), st.badVersion.Load},
-		{"message size", endedFrame([]byte{1, 9, 0, 0, 0, 'x'}), st.badMessage.Load},
-		{"envelope", frameOf(1, []byte("no envelope")), st.badMessage.Load},
-		{"sender", frameOf(1, envelope(0, 0)), st.badAddress.Load},
-		{"addressee", frameOf(1, envelope(1, 1)), st.badAddress.Load},
+		{"message size", endedFrame([]byte{2, 9, 0, 0, 0, 'x'}), st.badMessage.Load},
+		{"envelope", frameOf(2, []byte("no envelope")), st.badMessage.Load},
+		{"sender", frameOf(2, envelope(0, 0)), st.badAddress.Load},
+		{"addressee", frameOf(2, envelope(1, 1)), st.badAddress.Load},
 	} {
 		before := c.count()
 		conn := dialRaw(t, es[0])
-		_, err := conn.Write(append(appendHello(nil, hello{1, 1, "ricky", "n1", "n0"}), c.bytes...))
+		_, err := conn.Write(append(handshake.AppendHello(nil, hello(2, 2, "ricky", "n1", "n0")), c.bytes...))
 		require.NoError(t, err)
-		_, _, err = readHandshake(conn)
+		_, _, err = handshake.Read(conn)
 		require.NoError(t, err)
 		_, err = conn.Read(make([]byte, 1))
 		require.Error(t, err, "%s: the connection stays open", c.what)
@@ -364,7 +381,7 @@ func TestTransport_WrongProtocolGetsAHint(t *testing.T) {
 // Limit: incoming connections to the messaging port
 func TestTransport_PeersGetInWhateverStrangersHold(t *testing.T) {
 	es := endpoints(t, 2, func(_ int, c *Config) { c.Limits.PeerConnects = 4 })
-	eventually(t, "connection", func() bool { return es[1].peers[0].connected() })
+	eventually(t, "connection", func() bool { return es[1].named("n0").connected() })
 	es[1].send([]core.Envelope{chosen(1, 0, 1)})
 	eventually(t, "delivery", func() bool { return len(es[0].received()) == 1 })
 	first := dialRaw(t, es[0])

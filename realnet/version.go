@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/handshake"
 )
 
 // clusterVersion is the version that the cluster speaks, as far as this node knows. A peer
@@ -39,13 +40,13 @@ func (c *clusterVersion) allows(version byte) error {
 }
 
 // agree returns the version of a connection, or why there can't be one.
-func (c *clusterVersion) agree(h hello) (version byte, reason string) {
-	if err := c.allows(h.newest); err != nil {
+func (c *clusterVersion) agree(h handshake.Hello) (version byte, reason string) {
+	if err := c.allows(h.Newest); err != nil {
 		return 0, outdated + err.Error()
 	}
-	if version = agree(h, c.oldest()); version == 0 {
+	if version = handshake.Agree(h, c.oldest()); version == 0 {
 		return 0, fmt.Sprintf("this node speaks versions %d to %d, the other %d to %d: replace builds one version at a time",
-			c.oldest(), core.Version, h.oldest, h.newest)
+			c.oldest(), core.Version, h.Oldest, h.Newest)
 	}
 	return version, ""
 }

@@ -6,17 +6,18 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/handshake"
 )
 
 // greeted says hello and returns what it is told.
-func greeted(t *testing.T, e *endpoint, h hello) (version byte, reason string, read func([]byte) (int, error), write func([]byte) (int, error)) {
+func greeted(t *testing.T, e *endpoint, h handshake.Hello) (version byte, reason string, read func([]byte) (int, error), write func([]byte) (int, error)) {
 	t.Helper()
 	conn := dialRaw(t, e)
-	_, err := conn.Write(appendHello(nil, h))
+	_, err := conn.Write(handshake.AppendHello(nil, h))
 	require.NoError(t, err)
-	msg, _, err := readHandshake(conn)
+	msg, _, err := handshake.Read(conn)
 	require.NoError(t, err)
-	version, reason, err = decodeWelcome(msg)
+	version, reason, err = handshake.DecodeWelcome(msg)
 	require.NoError(t, err)
 	return version, reason, conn.Read, conn.Write
 }
@@ -27,7 +28,7 @@ func TestTransport_AnOldBuildIsWelcomeUntilTheClusterGoesOn(t *testing.T) {
 	es := endpoints(t, 1, func(_ int, c *Config) {
 		c.Nodes = append(c.Nodes, Node{Name: "n1", IPs: []string{"127.0.0.1"}, PeerPort: 1})
 	})
-	old := hello{core.OldestVersion, core.OldestVersion, "ricky", "n1", "n0"}
+	old := hello(core.OldestVersion, core.OldestVersion, "ricky", "n1", "n0")
 	version, _, read, write := greeted(t, es[0], old)
 	require.Equal(t, core.OldestVersion, version)
 
@@ -42,6 +43,6 @@ func TestTransport_AnOldBuildIsWelcomeUntilTheClusterGoesOn(t *testing.T) {
 	version, reason, _, _ := greeted(t, es[0], old)
 	require.Zero(t, version)
 	require.Equal(t, outdated+(&core.NewerError{Cluster: core.Version, Since: 17, Speaks: core.OldestVersion}).Error(), reason)
-	_, reason, _, _ = greeted(t, es[0], hello{core.Version + 1, core.Version + 2, "ricky", "n1", "n0"})
+	_, reason, _, _ = greeted(t, es[0], hello(core.Version+1, core.Version+2, "ricky", "n1", "n0"))
 	require.Contains(t, reason, "replace builds one version at a time")
 }

@@ -60,12 +60,8 @@ func (v votes) String() string {
 // votes counts the cluster's votes as this node knows them now.
 func (s *Server) votes(st *replica.Status) votes {
 	return countVotes(st, func(name string) bool {
-		for _, p := range s.peers.peers {
-			if p != nil && p.name == name {
-				return p.connected()
-			}
-		}
-		return false
+		p := s.peers.named(name)
+		return p != nil && p.connected()
 	})
 }
 

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/realnet/handshake"
 )
 
 func TestWarnings_OneLinePerCauseAndMinute(t *testing.T) {
@@ -45,12 +47,12 @@ func TestTransport_StrangersCannotFillTheLog(t *testing.T) {
 		for _, bytes := range [][]byte{
 			[]byte(fmt.Sprintf("%04d and more", i)),
 			[]byte("GET /" + name),
-			[]byte(peerMagic + "\xff\xff\xff\xff12345678"),
-			appendHello(nil, hello{1, 1, name, "n1", "n0"}),
-			appendHello(nil, hello{1, 1, "ricky", name, "n0"}),
-			appendHello(nil, hello{1, 1, "ricky", "n1", name}),
-			appendHello(nil, hello{byte(100 + i), 200, "ricky", "n1", "n0"}),
-			append(appendHello(nil, hello{1, 1, "ricky", "n1", "n0"}), frameOf(1, []byte(name))...),
+			[]byte("ARGP" + "\xff\xff\xff\xff12345678"),
+			handshake.AppendHello(nil, hello(2, 2, name, "n1", "n0")),
+			handshake.AppendHello(nil, hello(2, 2, "ricky", name, "n0")),
+			handshake.AppendHello(nil, hello(2, 2, "ricky", "n1", name)),
+			handshake.AppendHello(nil, hello(byte(100 + i), 200, "ricky", "n1", "n0")),
+			append(handshake.AppendHello(nil, hello(2, 2, "ricky", "n1", "n0")), frameOf(1, []byte(name))...),
 		} {
 			conn := dialRaw(t, e)
 			_, err := conn.Write(bytes)

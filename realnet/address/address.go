@@ -9,6 +9,7 @@ package address
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -119,4 +120,15 @@ func (a Address) on(port int) (all []string) {
 		all = append(all, net.JoinHostPort(ip, strconv.Itoa(port)))
 	}
 	return all
+}
+
+// Wildcard reports whether an IP stands for all of a machine's: nobody else can dial that.
+func Wildcard(ip string) bool { return net.ParseIP(ip).IsUnspecified() }
+
+// SeenFrom returns the address of a node whose connection comes from remote: that takes the place of a wildcard.
+func (a Address) SeenFrom(remote net.Addr) Address {
+	if host, _, err := net.SplitHostPort(remote.String()); err == nil && slices.ContainsFunc(a.IPs, Wildcard) {
+		a.IPs = []string{host}
+	}
+	return a
 }

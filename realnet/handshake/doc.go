@@ -1,0 +1,15 @@
+// Package handshake is the format of what two nodes say on a new connection, before any envelope.
+// Each message is the magic and one frame of version 0; strings are a u16 and bytes.
+//
+//	dialler   hello         oldest u8, newest u8 (versions spoken), cluster id, sender, addressee
+//	acceptor  welcome       version u8 (0: refused), reason
+//
+// If they have agreed on version 3 or more:
+//
+//	dialler   introduction  0 u8, disk, proof, address
+//	acceptor  introduction  refusal u8 (0: none), disk, zeros, address
+//
+// The side that refuses closes the connection. No incarnation is told, only hashes: a node can look
+// who is at an address and give nothing away. The handshake keeps out strangers that come by mistake,
+// not by force; the incarnations in every envelope are what safety rests on.
+package handshake

@@ -1,0 +1,152 @@
+package handshake
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/frame"
+)
+
+// MaxName is how many bytes a node's name or a cluster id may have.
+const MaxName = 255
+
+const (
+	peerMagic      = "ARGP"
+	maxHandshake   = 4 << 10 // bytes of a handshake frame
+	frameHandshake = 0       // version byte of a handshake
+)
+
+// ErrMalformed says that bytes are no handshake.
+var ErrMalformed = errors.New("malformed handshake")
+
+// Hello names both ends, as the dialler sees them.
+type Hello struct {
+	Oldest, Newest byte
+	Cluster        string
+	From, To       string
+}
+
+// AppendHello appends a hello as it goes over the connection.
+func AppendHello(dst []byte, h Hello) []byte {
+	return appendFramed(dst, appendShort(appendShort(appendShort([]byte{h.Oldest, h.Newest}, h.Cluster), h.From), h.To))
+}
+
+// AppendWelcome appends the answer to a hello.
+func AppendWelcome(dst []byte, version byte, reason string) []byte {
+	return appendFramed(dst, appendShort([]byte{version}, reason))
+}
+
+func appendFramed(dst, msg []byte) []byte {
+	start := len(dst) + len(peerMagic)
+	dst = frame.Begin(append(dst, peerMagic...), frameHandshake)
+	dst = frame.AppendMessage(dst, func(b []byte) []byte { return append(b, msg...) })
+	frame.End(dst, start)
+	return dst
+}
+
+func appendShort(dst []byte, s string) []byte {
+	dst = binary.LittleEndian.AppendUint16(dst, uint16(len(s)))
+	return append(dst, s...)
+}
+
+func cutShort(b []byte) (s string, rest []byte, ok bool) {
+	if len(b) < 2 {
+		return "", nil, false
+	}
+	n := int(binary.LittleEndian.Uint16(b))
+	if b = b[2:]; n > len(b) {
+		return "", nil, false
+	}
+	return string(b[:n]), b[n:], true
+}
+
+// DecodeHello decodes a message that Read returned.
+func DecodeHello(b []byte) (h Hello, err error) {
+	if len(b) < 2 {
+		return h, ErrMalformed
+	}
+	h.Oldest, h.Newest, b = b[0], b[1], b[2:]
+	for _, field := range []*string{&h.Cluster, &h.From, &h.To} {
+		var ok bool
+		if *field, b, ok = cutShort(b); !ok || len(*field) > MaxName {
+			return h, ErrMalformed
+		}
+	}
+	if len(b) != 0 {
+		return h, ErrMalformed
+	}
+	return h, nil
+}
+
+// DecodeWelcome decodes a message that Read returned.
+func DecodeWelcome(b []byte) (version byte, reason string, err error) {
+	if len(b) < 1 {
+		return 0, "", ErrMalformed
+	}
+	reason, rest, ok := cutShort(b[1:])
+	if !ok || len(rest) != 0 {
+		return 0, "", ErrMalformed
+	}
+	return b[0], reason, nil
+}
+
+// Read reads the magic and the one message behind it, and not a byte
+// more. first are the magic's bytes, for a hint if they are something else.
+func Read(src io.Reader) (msg []byte, first [4]byte, err error) {
+	if _, err := io.ReadFull(src, first[:]); err != nil {
+		return nil, first, err
+	}
+	if string(first[:]) != peerMagic {
+		return nil, first, fmt.Errorf("%w: it begins with %q", ErrMalformed, first[:])
+	}
+	var header [frame.HeaderSize]byte
+	if _, err := io.ReadFull(src, header[:]); err != nil {
+		return nil, first, frame.MidFrame(err)
+	}
+	n, err := frame.Size(header[:], maxHandshake)
+	if err != nil {
+		return nil, first, err
+	}
+	body := make([]byte, n)
+	if _, err := io.ReadFull(src, body); err != nil {
+		return nil, first, frame.MidFrame(err)
+	}
+	if body, err = frame.Open(header[:], body, frameHandshake); err != nil {
+		return nil, first, err
+	}
+	msg, rest, err := frame.NextMessage(body)
+	if err == nil && len(rest) != 0 {
+		err = ErrMalformed
+	}
+	return msg, first, err
+}
+
+// Agree picks the newest version that both sides speak; 0 if there is none, or none that
+// will do for a cluster of that version.
+func Agree(h Hello, cluster byte) byte {
+	v := min(h.Newest, core.Version)
+	if v < max(h.Oldest, core.OldestVersion, cluster) {
+		return 0
+	}
+	return v
+}
+
+// ForeignProtocol guesses what somebody speaks who is wrong on the peer port.
+func ForeignProtocol(first [4]byte) string {
+	switch {
+	case first[0] == 0x16 && first[1] == 0x03:
+		return "TLS"
+	case string(first[:]) == "\x00\x00\xff\xb1":
+		return "Arakoon client protocol"
+	}
+	for _, verb := range []string{"GET ", "POST", "HEAD", "PUT ", "DELE", "OPTI", "CONN", "PRI "} {
+		if bytes.Equal(first[:], []byte(verb)) {
+			return "HTTP"
+		}
+	}
+	return ""
+}

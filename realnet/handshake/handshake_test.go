@@ -1,0 +1,124 @@
+package handshake
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/frame"
+)
+
+func TestHandshake_RoundTrip(t *testing.T) {
+	h := Hello{Oldest: 1, Newest: 7, Cluster: "ricky", From: "arakoon_0", To: "arakoon_1"}
+	msg, _, err := Read(bytes.NewReader(append(AppendHello(nil, h), "more"...)))
+	require.NoError(t, err)
+	got, err := DecodeHello(msg)
+	require.NoError(t, err)
+	require.Equal(t, h, got)
+
+	msg, _, err = Read(bytes.NewReader(AppendWelcome(nil, 0, "because")))
+	require.NoError(t, err)
+	v, reason, err := DecodeWelcome(msg)
+	require.NoError(t, err)
+	require.Equal(t, byte(0), v)
+	require.Equal(t, "because", reason)
+}
+
+func TestHandshake_WrongBytes(t *testing.T) {
+	whole := AppendHello(nil, Hello{1, 1, "c", "a", "b"})
+	for n := range whole {
+		_, _, err := Read(bytes.NewReader(whole[:n]))
+		require.Error(t, err, "first %d bytes", n)
+	}
+	msg, _, err := Read(bytes.NewReader(whole))
+	require.NoError(t, err)
+	for n := range msg {
+		_, err := DecodeHello(msg[:n])
+		require.ErrorIs(t, err, ErrMalformed, "first %d bytes", n)
+	}
+	_, err = DecodeHello(append(bytes.Clone(msg), 0))
+	require.ErrorIs(t, err, ErrMalformed)
+	_, _, err = DecodeWelcome([]byte{1, 9, 0, 'x'})
+	require.ErrorIs(t, err, ErrMalformed)
+
+	long := append([]byte(peerMagic), binary.LittleEndian.AppendUint32(nil, maxHandshake+1)...)
+	_, _, err = Read(bytes.NewReader(append(long, make([]byte, maxHandshake+10)...)))
+	require.True(t, errors.Is(err, frame.ErrLength))
+}
+
+func TestHandshake_VersionsAgree(t *testing.T) {
+	const now, before = core.Version, core.OldestVersion
+	for _, c := range []struct{ oldest, newest, cluster, want byte }{
+		{before, before, 1, before}, {before, 99, 1, now}, {0, before, 1, before}, {now, now, 1, now}, {now + 1, 99, 1, 0},
+		{0, before - 1, 1, 0}, {before, before, now, 0}, {before, now, now, now},
+	} {
+		require.Equal(t, c.want, Agree(Hello{Oldest: c.oldest, Newest: c.newest}, c.cluster),
+			"%d to %d in a cluster of version %d", c.oldest, c.newest, c.cluster)
+	}
+}
+
+func TestHandshake_ForeignProtocolsAreRecognised(t *testing.T) {
+	for first, want := range map[string]string{
+		"GET ": "HTTP", "POST": "HTTP", "\x16\x03\x01\x02": "TLS",
+		"\x00\x00\xff\xb1": "Arakoon client protocol", "ARGP": "", "\x00\x00\x00\x00": "",
+	} {
+		require.Equal(t, want, ForeignProtocol([4]byte([]byte(first))), "%q", first)
+	}
+}
+
+// What is accepted encodes to the very bytes that came in.
+func FuzzHandshake(f *testing.F) {
+	f.Add(AppendHello(nil, Hello{1, 1, "c", "a", "b"}))
+	f.Add(AppendWelcome(nil, 0, "because"))
+	f.Add(AppendIntroduction(nil, introduction))
+	f.Fuzz(func(t *testing.T, stream []byte) {
+		if in, err := ReadIntroduction(bytes.NewReader(stream)); err == nil {
+			require.True(t, bytes.HasPrefix(stream, AppendIntroduction(nil, in)))
+		}
+		if msg, _, err := Read(bytes.NewReader(stream)); err == nil {
+			if h, err := DecodeHello(msg); err == nil {
+				require.True(t, bytes.HasPrefix(stream, AppendHello(nil, h)))
+			}
+			if v, reason, err := DecodeWelcome(msg); err == nil {
+				require.True(t, bytes.HasPrefix(stream, AppendWelcome(nil, v, reason)))
+			}
+		}
+	})
+}
+
+var introduction = Introduction{Identity{FingerprintOf(core.Incarnation{1}), "10.0.0.1 messaging=1"}, [16]byte{2}, NameInUse}
+
+func TestIntroduction_RoundTripAndWrongBytes(t *testing.T) {
+	whole := AppendIntroduction(nil, introduction)
+	got, err := ReadIntroduction(bytes.NewReader(whole))
+	require.NoError(t, err)
+	require.Equal(t, introduction, got)
+	msg, _, _ := Read(bytes.NewReader(whole))
+	wrong := [][]byte{appendFramed(nil, append(bytes.Clone(msg), 0)), AppendIntroduction(nil, Introduction{}),
+		AppendIntroduction(nil, Introduction{Identity: Identity{Fingerprint{1}, "a\nb"}})}
+	for n := range msg {
+		wrong = append(wrong, appendFramed(nil, msg[:n]))
+	}
+	for _, b := range wrong {
+		_, err := ReadIntroduction(bytes.NewReader(b))
+		require.ErrorIs(t, err, ErrMalformed, "%q", b)
+	}
+}
+
+func TestIntroduction_AProofServesNobodyElse(t *testing.T) {
+	h, cluster, own := Hello{3, 3, "c", "a", "b"}, core.Incarnation{1}, core.Incarnation{2}
+	in := introduction
+	in.Sign(h, cluster, own)
+	require.True(t, in.Signed(h, cluster, own))
+	require.False(t, in.Signed(h, core.Incarnation{3}, own))
+	require.False(t, in.Signed(h, cluster, core.Incarnation{3}))
+	require.False(t, in.Signed(Hello{3, 3, "c", "x", "b"}, cluster, own))
+	in.Address = "10.6.6.6 messaging=1"
+	require.False(t, in.Signed(h, cluster, own))
+	in.Sign(h, core.Incarnation{}, own)
+	require.False(t, in.Signed(h, core.Incarnation{}, own), "a blank node has no cluster to be known")
+}

@@ -1,0 +1,224 @@
+// Package route decides at which address a node talks to one peer. It has neither sockets nor a clock.
+//
+// There is one link per name, and the process at its other end learns every incarnation. So the link
+// goes to the voter's disk wherever that is found; to another disk only if the voter is at no known
+// address; and to an address that merely somebody claims only if a member has been away for some
+// time. While the link isn't the best one possible, the better addresses are still tried.
+package route
+
+import (
+	"slices"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/realnet/handshake"
+)
+
+// Source says where an address comes from. Of two ways to the same disk the lower one is taken.
+type Source int
+
+// The sources of addresses.
+const (
+	File    Source = iota // this node's configuration; first, for it may name a proxy or a tunnel
+	Log                   // the membership
+	Proven                // announced by a process that knows this node's incarnation
+	Claimed               // announced by anybody: a new disk has nothing to show
+	Sources               // how many there are
+)
+
+func (s Source) String() string { return [...]string{"file", "log", "announcement", "announcement"}[s] }
+
+// Known is what the file and the log say of a peer. Addresses are host:port.
+type Known struct {
+	File, Log []string
+	Member    bool
+	Voter     handshake.Fingerprint // zero: it is no voter, or its disk isn't known
+	Retired   []handshake.Fingerprint
+}
+
+// Link is a connection that this node has dialled.
+type Link struct {
+	handshake.Identity
+	Dialled string
+}
+
+// Caller is a connection that was dialled in the peer's name. What it announces counts while it is open.
+type Caller struct {
+	handshake.Identity
+	Announced []string
+	Proven    bool
+}
+
+// Table is the state of the choice for one peer. It is not safe for concurrent use.
+type Table struct {
+	known   Known
+	grace   time.Duration
+	callers []*Caller
+	link    *Link
+	lostAt  time.Time       // when the last link ended
+	missed  map[string]bool // known addresses at which the voter wasn't found since
+}
+
+// New returns a table without a link. A member must be away for grace before a claim counts: one
+// that merely restarts must not open the door to a stranger.
+func New(now time.Time, grace time.Duration) *Table {
+	return &Table{grace: grace, lostAt: now, missed: map[string]bool{}}
+}
+
+// Learn takes in what is known now.
+func (t *Table) Learn(k Known) {
+	if k.Voter != t.known.Voter || !slices.Equal(k.Log, t.known.Log) {
+		clear(t.missed)
+	}
+	t.known = k
+}
+
+// Link returns the present link; nil if there is none.
+func (t *Table) Link() *Link { return t.link }
+
+// Candidates lists the addresses of a source that are worth dialling now.
+func (t *Table) Candidates(s Source, now time.Time) []string {
+	if !t.open(s, now) {
+		return nil
+	}
+	return slices.DeleteFunc(t.addresses(s), func(a string) bool {
+		return t.source(a) < min(s, Proven) || t.link != nil && t.link.Dialled == a
+	})
+}
+
+// open says whether a source may give a better link than there is.
+func (t *Table) open(s Source, now time.Time) bool {
+	switch {
+	case t.link != nil && t.right(t.link.Disk):
+		return s < t.source(t.link.Dialled)
+	case s <= Log:
+		return true
+	case s == Proven:
+		return t.missedAt(t.known.File, t.known.Log)
+	default:
+		return t.known.Member && t.away(now) && t.missedAt(t.known.File, t.known.Log)
+	}
+}
+
+// away says that nothing shows the peer to be alive, for long enough.
+func (t *Table) away(now time.Time) bool {
+	calls := slices.ContainsFunc(t.callers, func(c *Caller) bool { return c.Proven && t.right(c.Disk) })
+	return !calls && (t.link == nil || t.retired(t.link.Disk)) && now.Sub(t.lostAt) >= t.grace
+}
+
+func (t *Table) addresses(s Source) (all []string) {
+	if s <= Log {
+		return slices.Clone([][]string{t.known.File, t.known.Log}[s])
+	}
+	for _, c := range t.callers {
+		if c.Proven == (s == Proven) {
+			all = append(all, c.Announced...)
+		}
+	}
+	return all
+}
+
+// source is the best source that has an address; Proven for all that were announced.
+func (t *Table) source(addr string) Source {
+	switch {
+	case slices.Contains(t.known.File, addr):
+		return File
+	case slices.Contains(t.known.Log, addr):
+		return Log
+	default:
+		return Proven
+	}
+}
+
+// right says that a disk is the voter's, or that nobody can tell.
+func (t *Table) right(disk handshake.Fingerprint) bool {
+	return disk == t.known.Voter || disk.IsZero() || t.known.Voter.IsZero()
+}
+
+func (t *Table) retired(disk handshake.Fingerprint) bool {
+	return !t.right(disk) && slices.Contains(t.known.Retired, disk)
+}
+
+// missedAt says that the voter was looked for at all these addresses. It is asked while the link, if
+// there is one, leads to another disk.
+func (t *Table) missedAt(lists ...[]string) bool {
+	return !slices.ContainsFunc(slices.Concat(lists...), func(a string) bool {
+		return !t.missed[a] && (t.link == nil || t.link.Dialled != a)
+	})
+}
+
+// Miss notes that the voter wasn't found at an address.
+func (t *Table) Miss(addr string) {
+	if t.source(addr) <= Log {
+		t.missed[addr] = true
+	}
+}
+
+// Offer makes l the link if it is better than the present one, and reports whether it did. The voter
+// may have come back while l was dialled, so the source is asked about again.
+func (t *Table) Offer(l *Link, s Source, now time.Time) bool {
+	if !t.right(l.Disk) {
+		t.Miss(l.Dialled)
+		if !t.missedAt(t.known.File, t.known.Log) {
+			return false
+		}
+	}
+	if !t.open(s, now) || t.link != nil && !t.better(l, t.link) {
+		return false
+	}
+	t.link = l
+	return true
+}
+
+func (t *Table) better(a, b *Link) bool {
+	if a.Disk == b.Disk || t.rank(a) == t.rank(b) {
+		return t.source(a.Dialled) < t.source(b.Dialled)
+	}
+	return t.rank(a) < t.rank(b)
+}
+
+// rank orders disks: the voter's, a new one in the voter's machine, any other, a replaced one.
+func (t *Table) rank(l *Link) int {
+	switch {
+	case t.right(l.Disk):
+		return 0
+	case t.retired(l.Disk):
+		return 3
+	case slices.Contains(t.known.Log, l.Dialled):
+		return 1
+	default:
+		return 2
+	}
+}
+
+// Lose notes that a connection has ended, and reports whether it still was the link.
+func (t *Table) Lose(l *Link, now time.Time) bool {
+	if t.link != l {
+		return false
+	}
+	t.link, t.lostAt = nil, now
+	clear(t.missed)
+	return true
+}
+
+// Judge says whether a caller is listened to. A second process of the name is not: answers would go to
+// the first, and the master would take its address, or its empty disk, for the voter's.
+func (t *Table) Judge(c *Caller) handshake.Refusal {
+	switch l := t.link; {
+	case l == nil || l.Identity == c.Identity || l.Disk.IsZero() || c.Disk.IsZero():
+		return handshake.Accepted
+	case t.retired(c.Disk):
+		return handshake.Replaced
+	case t.retired(l.Disk) || !t.right(l.Disk) && t.right(c.Disk): // it may announce a better link
+		return handshake.Accepted
+	default:
+		return handshake.NameInUse
+	}
+}
+
+// Add counts a caller in, until Remove.
+func (t *Table) Add(c *Caller) { t.callers = append(t.callers, c) }
+
+// Remove forgets a caller and what it announced.
+func (t *Table) Remove(c *Caller) {
+	t.callers = slices.DeleteFunc(t.callers, func(d *Caller) bool { return d == c })
+}
