@@ -25,6 +25,8 @@
 // that this node holds. Applied is what the state machine has executed. The
 // master is the proposer whose ballot was promised; it serves reads while it
 // holds a lease and after its barrier, its own first control entry, is applied.
+// The voters change by entries of the log; an epoch is the instances that one set of
+// them decides, and a ballot belongs to one epoch.
 //
 // # Reading order
 //
@@ -41,6 +43,8 @@
 //	handover, preferred           mastership that moves on purpose; who may lead
 //	identity, deliver             first boot, wiped disks, who may speak to whom
 //	amnesia, damage               disks that have forgotten promises, or entries
+//	membership, seats, boundary   who votes, and how one set of voters follows another
+//	admission, orders             how a node gets a vote: by itself, or by an operator
 //	quorum                        the rules, and the proof that they intersect
 //	setting, locality             datacentres: who counts, and an operator's orders about them
 //	marks                         digests: which state machine has diverged

@@ -25,7 +25,7 @@ var (
 var tolerated = map[string]shape{
 	"cmd/arakoon":     {50, 28, 30},
 	"cmd/arakoon-sim": {50, 36, 30},
-	"core":            {50, 33, 30},
+	"core":            {50, 40, 30},
 	"core/replica":    {50, 20, 47},
 	"model/explore":   {50, 20, 39},
 	"realnet":         {50, 41, 56},
