@@ -18,6 +18,7 @@ type identity struct {
 	others  []Seat   // the voters that can be spoken to, without this node
 
 	electorate Quorum
+	joins      bool // it started with a store and without a log
 
 	// Until it is durable, what this node adopted is not acted on.
 	pending        *Genesis
@@ -38,7 +39,7 @@ func (id *identity) allAdopted() bool {
 }
 
 func (n *Node) restoreIdentity(r Restored) error {
-	n.id = identity{adopted: r.Adopted, blankIncs: make([]Incarnation, len(n.cfg.Seats)), probeAt: n.now}
+	n.id = identity{adopted: r.Adopted, joins: r.Genesis == nil && (r.Joins || r.Commit > 0), blankIncs: make([]Incarnation, len(n.cfg.Seats)), probeAt: n.now}
 	for _, name := range n.cfg.BootstrapWithout {
 		seat, err := n.cfg.seatOf(name)
 		if err != nil {
@@ -123,8 +124,11 @@ func (n *Node) founders(seats SeatSet) (founders SeatSet) {
 // blank reports whether this node knows of no cluster, so that one may be founded with it. A file
 // may know of one, and so does a store that has outlived its log.
 func (n *Node) blank() bool {
-	return n.id.genesis == nil && n.id.pending == nil && n.cfg.Existing == "" && n.lrn.commit == 0
+	return n.id.genesis == nil && n.id.pending == nil && n.cfg.Existing == "" && !n.id.joins
 }
+
+// LacksLog reports whether this node has a store that outlived its log, and has not joined yet.
+func (n *Node) LacksLog() bool { return n.id.joins && n.id.genesis == nil }
 
 // tickIdentity asks the others who they are while the picture is incomplete,
 // and makes the genesis when it is this node's turn.

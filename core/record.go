@@ -67,6 +67,9 @@ type Restored struct {
 	// Forgotten: there is a RecordForgotten. ForgottenID is the highest member id in any.
 	Forgotten   bool
 	ForgottenID MemberID
+	// Joins: the state machine was made beside another log. Even if it is empty a cluster may
+	// exist, so none is founded with this node.
+	Joins bool
 }
 
 // Unknown says that at Instance an entry in a ballot up to Ballot may have been

@@ -224,6 +224,7 @@ func (n *Node) codeIdentity(c *coder) {
 	list(c, &n.id.blankIncs, func(i *Incarnation) { c.bytes(i[:]) })
 	word(c, &n.id.waived)
 	word(c, &n.id.answered)
+	c.bool(&n.id.joins)
 	n.id.electorate = Majority(n.id.voters)
 }
 

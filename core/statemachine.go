@@ -11,8 +11,14 @@ import "errors"
 // others; everything else is called by the owner of the Replica, and where it
 // says so, only while Apply, or nothing at all, runs.
 type StateMachine interface {
+	// Owner returns the incarnation of the log directory that the state belongs to; zero: none.
+	Owner() Incarnation
+	// Keep lets Bind take the state of another log directory, for a log of this cluster (zero: of
+	// none yet), and makes sure that a restart finds its newest checkpoint. It refuses a backup,
+	// and a state that is of another cluster or can't tell.
+	Keep(cluster Incarnation) error
 	// Bind ties the state to the log directory of that incarnation: a new state takes
-	// it, and one that belongs to another is refused. Called once, before all else.
+	// it, and one that belongs to another is refused unless it was kept. Called once, before Apply.
 	Bind(incarnation Incarnation) error
 	// Grows says whether an update may need room on the disk: a node that is short
 	// of it refuses those, and lets deletes pass.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
 // meta is what a state holds besides its entries. It stands in the meta page of
@@ -18,14 +19,15 @@ import (
 //	+---------+------+-------------+-------+---------+-------+----------------+--------------------------+
 //
 // flags: 1 a freeze point; 2 there is a setting. The content mark of the
-// checkpoint itself isn't among the marks: the tree's own sums give it.
+// checkpoint itself isn't among the marks: the tree's own sums give it. Beside a long
+// setting the oldest marks are left out, so that all fits the page.
 type meta struct {
 	incarnation core.Incarnation // of the log directory that it belongs to; zero: none yet
 	point       bool             // the state is of a freeze point
 	chain       Chain
 	entries     uint64 // written since the last freeze point,
 	bytes       uint64 // and their keys and values
-	setting     []byte // the locality setting in force; nil: none
+	setting     []byte // core.Setting, encoded; nil: none
 	marks       []core.Mark
 }
 
@@ -56,8 +58,10 @@ func (m *meta) encode() []byte {
 	b = append(append(b, m.incarnation[:]...), m.chain[:]...)
 	b = le.AppendUint64(le.AppendUint64(b, m.entries), m.bytes)
 	b = append(le.AppendUint16(b, uint16(len(m.setting))), m.setting...)
-	b = append(b, byte(len(m.marks)))
-	for _, mark := range m.marks {
+	room := (tree.MaxState - len(b) - 1) / metaBytesOfMark
+	marks := m.marks[max(0, len(m.marks)-room):]
+	b = append(b, byte(len(marks)))
+	for _, mark := range marks {
 		b = append(le.AppendUint64(b, uint64(mark.Instance)), mark.Sum[:]...)
 	}
 	return b

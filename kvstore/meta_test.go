@@ -15,7 +15,7 @@ var anyMeta = rapid.Custom(func(t *rapid.T) meta {
 	copy(m.incarnation[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "incarnation"))
 	copy(m.chain[:], rapid.SliceOfN(rapid.Byte(), 32, 32).Draw(t, "chain"))
 	if rapid.Bool().Draw(t, "setting there") {
-		m.setting = rapid.SliceOfN(rapid.Byte(), 0, core.MaxSettingBytes).Draw(t, "setting")
+		m.setting = rapid.SliceOfN(rapid.Byte(), 0, core.MaxSettingBytes-keptMarks*metaBytesOfMark).Draw(t, "setting")
 	}
 	for range rapid.IntRange(0, keptMarks).Draw(t, "marks") {
 		mark := core.Mark{Instance: core.Instance(rapid.Uint64().Draw(t, "instance")), Kind: core.MarkContent}
@@ -42,7 +42,12 @@ func TestMeta_RoundTrips(t *testing.T) {
 		require.Equal(t, man, back)
 	})
 	largest := meta{setting: make([]byte, core.MaxSettingBytes), marks: make([]core.Mark, keptMarks)}
+	largest.marks[keptMarks-1].Instance = 7
 	require.LessOrEqual(t, len(largest.encode()), tree.MaxState)
+	back, err := decodeManifest((&manifest{meta: largest}).encode())
+	require.NoError(t, err)
+	require.Equal(t, largest.setting, back.meta.setting)
+	require.EqualValues(t, 7, back.meta.marks[len(back.meta.marks)-1].Instance, "the newest marks stay")
 }
 
 // TestMeta_FormatIsFixed keeps stores of earlier builds readable.

@@ -65,9 +65,6 @@ func (o *Options) tree() tree.Options {
 	return tree.Options{Cache: o.Cache, VacuumPages: o.VacuumPages, SlicePages: o.SlicePages}
 }
 
-// ErrForeign is given for the store of another log directory. Test with errors.Is.
-var ErrForeign = errors.New("kvstore: the store belongs to another log directory")
-
 // Store is the state machine of one node. It implements core.StateMachine, which
 // says who may call what, and when.
 type Store struct {
@@ -100,6 +97,7 @@ type owner struct {
 	file        *file // nil: in memory only, or not yet made
 	retired     []*file
 	incarnation core.Incarnation
+	kept        bool        // Bind may give it another incarnation
 	points      []core.Mark // content marks of the last freeze points
 	news        []core.Mark // those not yet asked for
 	running     *checkpoint
@@ -176,24 +174,6 @@ func (s *Store) load(t *tree.Tree) error {
 		s.marks = append(s.marks, s.chain.value.mark(s.applied))
 	}
 	s.base.p.Store(&base{root: root, file: o.file})
-	return nil
-}
-
-// Bind implements core.StateMachine.
-func (s *Store) Bind(incarnation core.Incarnation) error {
-	o := &s.owner
-	switch {
-	case s.opts.Disk == nil:
-		o.incarnation = incarnation
-		return nil
-	case o.file == nil:
-		o.incarnation = incarnation
-		return s.create()
-	case o.incarnation.IsZero():
-		return fmt.Errorf("%s is a backup: move it away, start the node without it, and load its entries into the cluster (arakoon load FILE); %w", s.opts.Path, ErrForeign)
-	case o.incarnation != incarnation:
-		return fmt.Errorf("%w: %s was written beside log directory %v, not %v; mount its disk, or point tlog_dir at it, or, if it is lost, move the store away and let the node join as a new one (never put an older copy of a log back)", ErrForeign, s.opts.Path, o.incarnation, incarnation)
-	}
 	return nil
 }
 

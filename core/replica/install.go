@@ -48,6 +48,7 @@ type installer struct {
 	chunks   uint64
 	done     uint64        // snapshots installed
 	logBase  core.Instance // the log must still begin above this; 0: it does
+	setting  []byte        // as of logBase
 	error    string        // why the last try ended
 }
 
@@ -290,7 +291,7 @@ func (r *Replica) installed(now core.Instant, err error) {
 	r.ckpt.frozen, r.ckpt.written, r.ckpt.more = 0, true, true
 	r.ckpt.newest, _ = r.sm.Checkpoints()
 	r.step(now, core.Installed{Through: through, Setting: r.sm.Setting()})
-	in.logBase = through
+	in.logBase, in.setting = through, r.sm.Setting()
 	r.noteApplied(now) // the old state may have been full, or dirty
 }
 
@@ -298,7 +299,7 @@ func (r *Replica) installed(now core.Instant, err error) {
 // log meanwhile.
 func (r *Replica) startLogInstall() {
 	r.syncing = true
-	j := r.log.NextInstall(r.inst.logBase)
+	j := r.log.NextInstall(r.inst.logBase, r.inst.setting)
 	r.job(JobSync, j.Run, func(now core.Instant) { r.finishLogInstall(now, j) })
 }
 

@@ -87,6 +87,10 @@ func (j *journal) write(s kept) error {
 	return nil
 }
 
+func (j *journal) Owner() core.Incarnation { return j.owner }
+
+func (j *journal) Keep(core.Incarnation) error { return fmt.Errorf("the state belongs to another log") }
+
 func (j *journal) Bind(i core.Incarnation) error {
 	if !j.owner.IsZero() && j.owner != i {
 		return fmt.Errorf("the state belongs to another log")

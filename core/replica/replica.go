@@ -149,11 +149,13 @@ type counters struct{ elections, batches, syncs, updates, chunks, diverged uint6
 // first Flush says what to do. It reads and writes d before it returns.
 func Open(cfg Config, d disk.Disk, sm StateMachine, now core.Instant) (*Replica, error) {
 	cfg.complete()
-	newest, _ := sm.Checkpoints()
-	log, opened, err := tlog.Open(d, tlog.Options{Dir: cfg.Dir, ClusterID: cfg.Core.ClusterID,
+	o := tlog.Options{Dir: cfg.Dir, ClusterID: cfg.Core.ClusterID,
 		Node: cfg.nodeName(), SegmentBytes: cfg.SegmentBytes, MaxEntries: cfg.MaxEntries,
 		Preallocate: cfg.Preallocate, CacheBytes: cfg.CacheBytes, BatchBytes: cfg.BatchBytes, Rand: cfg.Rand,
-		Checkpoint: newest, Installed: sm.Installed(), Compress: cfg.Compress, Reserve: cfg.Reserve})
+		Compress: cfg.Compress, Reserve: cfg.Reserve}
+	o.Beside(sm)
+	o.Keep = func(cluster core.Incarnation) error { return cfg.keep(sm, cluster) }
+	log, opened, err := tlog.Open(d, o)
 	if err != nil {
 		return nil, err
 	}
@@ -192,7 +194,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 		cfg.Rand(cfg.Core.NewCluster[:])
 	}
 	opened.Restored.Applied = sm.Applied()
-	opened.Restored.Setting = core.NewestSetting(opened.Restored.Setting, sm.Setting())
+	opened.Restored.Joins = opened.Kept
 	node, err := core.New(cfg.Core, opened.Restored, now)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfiguration, err)

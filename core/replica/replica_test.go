@@ -81,6 +81,7 @@ func (b *bench) turn() {
 	b.mail = nil
 	for _, env := range mail {
 		if r := b.nodes[env.To]; r != nil {
+			env.Version = core.Version
 			r.Deliver(b.now, env)
 		}
 	}

@@ -533,7 +533,7 @@ func TestReplica_APeerGetsWhatWasMovedWhileItWasRead(t *testing.T) {
 	feed := core.Feed{Envelope: core.Envelope{From: core.Seat(m), To: core.Seat((m + 1) % 3)}, From: 20, Through: 25}
 	read := r.log.NextRead(feed.From, feed.Through, feedBytes)
 	before := b.status(m).Log.Segments
-	install := r.log.NextInstall(10)
+	install := r.log.NextInstall(10, nil)
 	install.Run()
 	require.NoError(t, r.log.FinishInstall(install))
 	b.until("the old segments are gone", func() bool { return b.status(m).Log.Segments < before })

@@ -45,7 +45,8 @@ import (
 //	128  an entry (instance, ballot) was here
 //	129  anything above instance was, and promises may be forgotten; written by older
 //	     builds only, which read what follows as this
-//	130  promises are forgotten (core.RecordForgotten)
+//	130  promises are forgotten (core.RecordForgotten); the round of its ballot is the
+//	     highest member id that is void
 //	131  everything above instance is held again (core.RecordHealed); the round of its
 //	     ballot is the sum of the damage that was known then (damage.go, marked)
 //	132  a batch was here, which may have held anything above instance
@@ -82,13 +83,20 @@ func (e *tableEntry) written() (core.RecordKind, core.Ballot) {
 	if e.kind <= recordLost {
 		return e.kind, e.ballot
 	}
-	return recordLost, core.Ballot{Round: e.ballot.Round, Member: core.MemberID(e.kind - recordLost)}
+	round := e.ballot.Round
+	if e.kind == core.RecordForgotten {
+		round = uint64(e.ballot.Member)
+	}
+	return recordLost, core.Ballot{Round: round, Member: core.MemberID(e.kind - recordLost)}
 }
 
 // read turns what stands in the file into the kind that is meant.
 func (e *tableEntry) read() {
 	if e.kind == recordLost && e.ballot.Member <= core.MemberID(recordVanished-recordLost) {
 		e.kind, e.ballot.Member = recordLost+core.RecordKind(e.ballot.Member), 0
+	}
+	if e.kind == core.RecordForgotten {
+		e.ballot = core.Ballot{Member: core.MemberID(e.ballot.Round)}
 	}
 }
 

@@ -81,7 +81,9 @@ func (c *carrier) notice(e tableEntry) error {
 		r = core.Record{Kind: recordUnknown, Instance: e.instance, Ballot: e.ballot}
 	case core.RecordHealed:
 		r.Ballot.Round = c.seen
-	case recordLost, recordVanished, core.RecordForgotten:
+	case core.RecordForgotten:
+		r.Ballot = e.ballot
+	case recordLost, recordVanished:
 	default:
 		return nil
 	}

@@ -37,7 +37,9 @@ var (
 			e.length = rapid.Uint32Range(0, core.MaxSettingBytes).Draw(t, "length")
 		default:
 		}
-		if e.kind > recordUnknown { // such a notice has none
+		if e.kind == core.RecordForgotten {
+			e.ballot.Round = 0
+		} else if e.kind > recordUnknown { // such a notice has none
 			e.ballot.Member = 0
 		}
 		return e
@@ -90,6 +92,9 @@ func TestSegmentHeaderRoundTrip(t *testing.T) {
 			genesis: rapid.SliceOfN(rapid.Byte(), 1, 9000).Draw(t, "genesis"), cluster: anyNames.Draw(t, "cluster"),
 			node: anyNames.Draw(t, "node"), before: tables.Draw(t, "before"),
 			known: true, setting: rapid.SliceOfN(rapid.Byte(), 1, core.MaxSettingBytes).Draw(t, "setting")}
+		if rapid.Bool().Draw(t, "forgotten") {
+			h.forgotten = forgotten{true, core.MemberID(u64("id", 1<<32-1)), core.Instance(u64("above", 1<<40))}
+		}
 		h.oldest = u64("oldest", h.number)
 		h.holds = content{min: core.Instance(u64("min", 9)), entries: u64("entries", 1<<60), notices: rapid.Bool().Draw(t, "notices")}
 		h.holds.max = h.holds.min + core.Instance(u64("more", 1<<40))

@@ -27,10 +27,9 @@ type damage struct {
 	// holes are what reads found later in segments that the start didn't read, and lost
 	// batches below which the node has everything again.
 	holes []hole
-	// forgotten: promises are. The segment of the notice stays, at the place of which it is.
-	forgotten   bool
+	// forgotten: promises are. The segment of the newest notice stays until a header repeats it.
+	forgotten   forgotten
 	forgottenAt place
-	forgotAbove core.Instance
 }
 
 // hole is a batch of a segment that can't be read, nor what it held: instances
@@ -83,8 +82,9 @@ func (d *damage) lose(commit core.Instance, after place) {
 }
 
 // forget notes that promises are forgotten, and anything above an instance with them.
-func (d *damage) forget(above core.Instance, at place) {
-	d.forgotten, d.forgottenAt, d.forgotAbove = true, at, above
+func (d *damage) forget(above core.Instance, id core.MemberID, at place) {
+	d.forgotten.add(forgotten{true, id, above})
+	d.forgottenAt = at
 }
 
 // marked adds a batch to a sum of damage: one that is damaged, or has notices of damage. The
@@ -122,8 +122,9 @@ func (d *damage) moved(from uint64, to place) {
 }
 
 // keeps reports whether a notice stands in a segment, or behind it, that must not go.
-func (d *damage) keeps(segment uint64) bool {
-	return d.lost && segment <= d.after.segment || d.forgotten && segment <= d.forgottenAt.segment
+// repeated: the newest header says what is forgotten.
+func (d *damage) keeps(segment uint64, repeated bool) bool {
+	return d.lost && segment <= d.after.segment || d.forgotten.is && !repeated && segment <= d.forgottenAt.segment
 }
 
 // maxHeld bounds the memory of held; beyond it needed stays lower than it could.

@@ -139,6 +139,9 @@ func (p *printer) header(f *openedSource, h *headFound, size int64, uncounted bo
 	if h.base > 1 || len(h.setting) > 0 {
 		p.line("        base=%d oldest=%s setting=%dB", h.base, segmentName(h.oldest), len(h.setting))
 	}
+	if h.forgotten.is {
+		p.line("        promises were lost, member ids through %d void", h.forgotten.id)
+	}
 	if uncounted {
 		p.line("        ID does not name it yet: an open ignores it")
 	}
@@ -190,7 +193,7 @@ func (e *tableEntry) String() string {
 	case recordLost:
 		return fmt.Sprintf("lost: damage may have taken anything above i=%d, and promises", e.instance)
 	case core.RecordForgotten:
-		return fmt.Sprintf("forgotten: this is an older copy of the disk, from i=%d; promises are lost", e.instance)
+		return fmt.Sprintf("forgotten: this is an older copy of the disk, from i=%d; promises are lost, member ids through %d void", e.instance, e.ballot.Member)
 	case core.RecordHealed:
 		return fmt.Sprintf("healed: everything above i=%d is held again", e.instance)
 	default:

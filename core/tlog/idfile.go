@@ -47,6 +47,13 @@ type idFile struct {
 	node        string
 }
 
+// need takes in that the log holds a record.
+func (id *idFile) need(r *core.Record) {
+	if version, since := r.Needs(); version > max(id.needs, 1) {
+		id.needs, id.since = version, since
+	}
+}
+
 func (id *idFile) encode() []byte {
 	h := idHead
 	if id.needs == 0 {

@@ -31,11 +31,11 @@ type InstallJob struct {
 
 // NextInstall hands out the job that tells the log of a snapshot of instance s,
 // which is durably in place as the state machine's: a new segment that *replaces*
-// all there is, with the promise and all own entries above s. What is at or below s
+// all there is, with the promise, the snapshot's setting and all own entries above s. What is at or below s
 // is void from now on, whatever becomes of the job. No sync is out; what was appended and
 // isn't durable goes behind it, and so does the state that rests on it: a commit index of
 // entries that wait, or a promise that is younger than they are.
-func (l *Log) NextInstall(s core.Instance) *InstallJob {
+func (l *Log) NextInstall(s core.Instance, setting []byte) *InstallJob {
 	if l.out || l.failed {
 		assertf("a snapshot is installed beside a sync, or after one that failed")
 	}
@@ -45,6 +45,7 @@ func (l *Log) NextInstall(s core.Instance) *InstallJob {
 	read.marks, read.open = l.index.snapshot()
 	l.raiseBase(s + 1)
 	l.lendWriter()
+	l.w.setting = laterSetting(l.w.setting, setting)
 	l.w.oldest = l.w.id.newest + 1
 	l.installing = &InstallJob{w: l.w, snapshot: s, state: state, source: read, last: l.last, reserve: l.space.reserve}
 	return l.installing
@@ -180,8 +181,8 @@ func (j *InstallJob) put(recs []core.Record) error {
 
 // notices writes down which damage still matters.
 func (j *InstallJob) notices(d *damage) error {
-	if d.forgotten {
-		if err := j.notice(core.Record{Kind: core.RecordForgotten, Instance: d.forgotAbove}); err != nil {
+	if f := d.forgotten; f.is {
+		if err := j.notice(core.Record{Kind: core.RecordForgotten, Instance: f.above, Ballot: core.Ballot{Member: f.id}}); err != nil {
 			return err
 		}
 	}
@@ -216,7 +217,7 @@ func (j *InstallJob) notice(r core.Record) error {
 	}
 	switch at := (place{j.w.head.number, j.w.end}); r.Kind {
 	case core.RecordForgotten:
-		j.damage.forget(r.Instance, at)
+		j.damage.forget(r.Instance, r.Ballot.Member, at)
 	case recordVanished:
 		j.damage.lose(r.Instance, at)
 	default:

@@ -15,7 +15,7 @@ import (
 // install tells the log of a snapshot, and opens it anew.
 func installAndOpen(t *testing.T, d disk.Disk, l *Log, s core.Instance) (*Log, *Opened) {
 	t.Helper()
-	j := l.NextInstall(s)
+	j := l.NextInstall(s, nil)
 	j.Run()
 	require.NoError(t, l.FinishInstall(j))
 	require.NoError(t, l.Close())
@@ -50,7 +50,7 @@ func TestInstallSaysWhatToDoAboutADriveThatCantRead(t *testing.T) {
 	l := filled(t, d, options(), 4)
 	at := bytes.Index(bytesOf(t, d, "log/001.tlog"), []byte("value 3"))
 	require.NoError(t, d.Unreadable("log/001.tlog", int64(at)))
-	j := l.NextInstall(2)
+	j := l.NextInstall(2, nil)
 	j.Run()
 	require.ErrorContains(t, l.FinishInstall(j), "replace the drive")
 }
@@ -103,7 +103,7 @@ func TestInstallNotesHeadersThatRottedSinceTheOpen(t *testing.T) {
 func TestInstallEndsWithASeal(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, options(), 4)
-	j := l.NextInstall(2)
+	j := l.NextInstall(2, nil)
 	j.Run()
 	require.NoError(t, l.FinishInstall(j))
 	require.NoError(t, l.Close())
@@ -154,7 +154,7 @@ func TestInstallNoticesWhatItIsTheFirstToMiss(t *testing.T) {
 	o.Checkpoint = 14
 	l, opened := mustOpen(t, d, o)
 	require.Empty(t, opened.Restored.Unknown)
-	j := l.NextInstall(4)
+	j := l.NextInstall(4, nil)
 	j.Run()
 	require.NoError(t, l.FinishInstall(j))
 	_, err := read(t, l, 6, 6, 1<<20)

@@ -44,6 +44,13 @@ type Options struct {
 	// so before the process ended (NextInstall), what it holds through Checkpoint may
 	// be other than what was chosen, and is void.
 	Installed bool
+	// Setting is the checkpoint's (setting.go).
+	Setting []byte
+	// Owner is the incarnation of the log beside which the checkpoint was written. If that is
+	// another, Keep is asked, with this log's cluster (zero: none yet), whether the checkpoint may
+	// count as a snapshot; its error ends the open (beside.go). Nil: the checkpoint is this log's.
+	Owner core.Incarnation
+	Keep  func(cluster core.Incarnation) error
 	// Compress lets NextUpkeep compress older segments.
 	Compress bool
 	// Reserve is the size of a file that is given up when the disk is full, so that
@@ -86,8 +93,11 @@ type Opened struct {
 	Settings []byte
 	// Ahead: the checkpoint has instances that this log never held, though no
 	// snapshot brought them. So the log is not the one that it was made from, and
-	// promises may be lost with it: the node must not vote.
+	// promises may be lost with it: the node must not vote. Where Keep agrees, a new
+	// log takes its place instead.
 	Ahead bool
+	// Kept: the checkpoint is of another log, and counts as a snapshot.
+	Kept bool
 	// Report says what recovery found and did, one sentence each, for the log.
 	Report []string
 }
@@ -109,6 +119,7 @@ type Log struct {
 	state      core.HardState // of the newest append
 	durable    core.Position
 	sealed     bool // the newest batch is a seal, or there is none
+	repeats    bool // the newest header says that promises are forgotten, so the notice may go
 	failed     bool // a sync failed: there will be no more
 
 	cache       cache

@@ -58,6 +58,11 @@ func (l *Log) open() (*Opened, error) {
 	if err != nil {
 		return nil, err
 	}
+	if chain.id != id { // renewed: the old segments must not count when the first is overwritten
+		if err := writeID(l.d, l.opts.Dir, chain.id); err != nil {
+			return nil, err
+		}
+	}
 	if err := l.goOn(chain, a, names); err != nil {
 		return nil, err
 	}
@@ -85,10 +90,23 @@ func (l *Log) recover(chain *segmentChain, a *account, names []string) (*Opened,
 	if err := chain.visit(a, &l.index, l.opts.Checkpoint); err != nil {
 		return nil, err
 	}
-	checkpoint := l.opts.Checkpoint
-	ahead := a.meet(checkpoint, l.opts.Installed)
-	if ahead {
-		checkpoint = 0 // it says nothing about this log
+	kept, err := l.keeps(chain.id, a)
+	if err != nil {
+		return nil, err
+	}
+	ahead := a.meet(l.opts.Checkpoint, l.opts.Installed || kept)
+	if why := l.obsolete(a, ahead); why != "" {
+		l.renew(chain, a, why)
+		return l.recover(chain, a, names)
+	}
+	return l.conclude(chain, a, ahead, kept)
+}
+
+// conclude returns what the log and the checkpoint come to.
+func (l *Log) conclude(chain *segmentChain, a *account, ahead, kept bool) (*Opened, error) {
+	var checkpoint core.Instance
+	if !ahead { // else it says nothing about this log
+		checkpoint, a.setting = l.opts.Checkpoint, laterSetting(a.setting, l.opts.Setting)
 	}
 	restored, err := a.finish(checkpoint)
 	if err != nil {
@@ -96,11 +114,15 @@ func (l *Log) recover(chain *segmentChain, a *account, names []string) (*Opened,
 	}
 	l.damage, l.base, l.first, l.last, l.state = a.damage, a.base, a.first, a.last, restored.HardState
 	l.segments, l.incarnation = a.segments, chain.id.incarnation
+	if err := l.mendSetting(chain, a, checkpoint); err != nil {
+		return nil, err
+	}
+	restored.Setting = a.setting
 	if l.hurt = a.damage.describe(max(a.base-1, checkpoint)); len(l.hurt) > 0 {
 		a.say("%s: this node votes again when it has learned what was chosen", strings.Join(l.hurt, ", "))
 	}
 	return &Opened{Incarnation: chain.id.incarnation, Restored: restored, First: a.first, Last: a.last, Base: a.base,
-		Settings: restored.Setting, Ahead: ahead, Report: a.report}, nil
+		Settings: restored.Setting, Ahead: ahead, Kept: kept, Report: a.report}, nil
 }
 
 // goOn writes the newest segment anew and takes over what was found. On a full
@@ -136,7 +158,7 @@ func (l *Log) goOn(chain *segmentChain, a *account, names []string) error {
 // newWriter returns a writer that begins the next segment.
 func (l *Log) newWriter(chain *segmentChain, a *account) *writer {
 	w := &writer{d: l.d, opts: &l.opts, id: *chain.id, genesis: a.genesis, adopted: a.adopted, setting: a.setting,
-		base: a.base, oldest: chain.id.newest + 1, ahead: l.space.ahead}
+		base: a.base, oldest: chain.id.newest + 1, ahead: l.space.ahead, forgotten: a.damage.forgotten}
 	if kept := chain.kept(); len(kept) > 0 {
 		w.oldest = kept[0].head.number
 	}
@@ -152,11 +174,7 @@ func (l *Log) identity(names []string) (*idFile, *account, error) {
 		if err := refuseOrphans(l.d, l.opts.Dir, names); err != nil {
 			return nil, nil, err
 		}
-		id = &idFile{cluster: l.opts.ClusterID, node: l.opts.Node}
-		l.opts.Rand(id.incarnation[:])
-		if id.incarnation.IsZero() {
-			assertf("Options.Rand gave zeros")
-		}
+		id = l.newID()
 		a.say("made a new log, incarnation %v", id.incarnation)
 		return id, a, nil
 	case err != nil:
@@ -172,6 +190,16 @@ func (l *Log) identity(names []string) (*idFile, *account, error) {
 		a.say("damaged: %s", damage)
 	}
 	return id, a, nil
+}
+
+// newID makes up the identity of a new log.
+func (l *Log) newID() *idFile {
+	id := &idFile{cluster: l.opts.ClusterID, node: l.opts.Node}
+	l.opts.Rand(id.incarnation[:])
+	if id.incarnation.IsZero() {
+		assertf("Options.Rand gave zeros")
+	}
+	return id
 }
 
 // settleIdentity makes the file ID durable. A new one is made before the first
@@ -263,7 +291,8 @@ func (l *Log) replace(chain *segmentChain, state core.HardState) error {
 	return l.w.publish(carried)
 }
 
-// maxDamagedEntries bounds what a damaged log gives back above its commit index.
+// maxDamagedEntries bounds what a damaged log gives back above its commit index, if the node
+// has no vote for that. One that votes would deny what it has accepted.
 const maxDamagedEntries = 4096
 
 // entriesAbove reads the entries above the commit index, up to the first hole. A
@@ -281,7 +310,7 @@ func (l *Log) entriesAbove(commit core.Instance) ([]core.Entry, error) {
 			return nil, fmt.Errorf("entries above the commit index %d: %w", commit, err)
 		}
 		all = append(all, got...)
-		if !l.damage.none() && len(all) >= maxDamagedEntries {
+		if len(l.hurt) > 0 && len(all) >= maxDamagedEntries {
 			break
 		}
 	}

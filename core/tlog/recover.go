@@ -14,8 +14,11 @@ type account struct {
 	adopted     core.SeatSet
 	damage      *damage
 	setting     []byte
-	index       *index    // nil while the newest segment is visited: it is replaced
-	segments    []segment // visited so far
+	settingGone bool          // a later one may be gone:
+	settled     core.Instance // setting is sure to have the entries through this instance only
+	begunAbove  core.Instance // what the newest header says is void
+	index       *index        // nil while the newest segment is visited: it is replaced
+	segments    []segment     // visited so far
 	base        core.Instance
 	first, last core.Instance // of the entries that aren't void
 	reach       core.Instance // highest instance ever accepted, damaged or not
@@ -46,9 +49,9 @@ func (a *account) header(s *openSegment) {
 	if len(h.genesis) > 0 {
 		a.genesis = h.genesis
 	}
-	if len(h.setting) > 0 {
-		a.setting = h.setting
-	}
+	a.takeSetting(h.setting)
+	a.begunAbove = max(h.base, 1) - 1
+	a.damage.forgotten.add(h.forgotten)
 }
 
 // whole takes in a segment that isn't read: the header of its follower says what
@@ -150,7 +153,7 @@ func (a *account) other(s *scanner, f found, i int) error {
 	case core.RecordGenesis:
 		a.genesis = b
 	case core.RecordSetting:
-		a.setting = b
+		a.takeSetting(b)
 	default:
 		a.adopted |= core.SeatSet(le.Uint64(b))
 	}
@@ -168,9 +171,9 @@ func (a *account) missing(e tableEntry, commit core.Instance) {
 		a.damage.lose(e.instance, a.at)
 	case recordLost:
 		a.damage.lose(e.instance, a.at)
-		a.damage.forget(e.instance, a.at)
+		a.damage.forget(e.instance, 0, a.at)
 	case core.RecordForgotten:
-		a.damage.forget(e.instance, a.at)
+		a.damage.forget(e.instance, e.ballot.Member, a.at)
 	case core.RecordHealed:
 		if e.ballot.Round == a.seen {
 			a.damage.heal(e.instance)
@@ -178,7 +181,8 @@ func (a *account) missing(e tableEntry, commit core.Instance) {
 	case core.RecordGenesis:
 		a.genesisGone = true
 	case core.RecordAdopted: // a smaller set is safe: the voters say it again
-	case core.RecordSetting: // the entry that brought it is in the log as well, or in the checkpoint
+	case core.RecordSetting:
+		a.missSetting(commit)
 	}
 }
 
@@ -197,6 +201,7 @@ func (a *account) vanished(number uint64) error {
 	a.seen = marked(a.seen, number)
 	a.say("damaged: batch %d can't be read, nor what it held: anything above instance %d may be gone", number, a.state.Commit)
 	a.damage.lose(a.state.Commit, a.at)
+	a.missSetting(a.state.Commit)
 	return nil
 }
 
@@ -236,7 +241,11 @@ func (a *account) finish(checkpoint core.Instance) (core.Restored, error) {
 	reach := max(a.reach, a.last, a.state.Commit)
 	a.state.Commit = max(a.damage.commit(a.state.Commit), a.base-1, checkpoint)
 	r := core.Restored{HardState: a.state, Adopted: a.adopted, Setting: a.setting,
-		Unknown: a.damage.list(max(a.base-1, checkpoint)), Reach: reach, Forgotten: a.damage.forgotten}
+		Unknown: a.damage.list(max(a.base-1, checkpoint)), Reach: reach, Forgotten: a.damage.forgotten.is, ForgottenID: a.damage.forgotten.id}
+	if len(r.Unknown) == 0 {
+		a.state.Commit = max(a.state.Commit, a.chosenBySetting())
+		r.Commit = a.state.Commit
+	}
 	if len(a.genesis) == 0 {
 		if a.genesisGone || a.damage.lost {
 			return r, damagedf("%s: the genesis of the cluster is gone; "+joinAnew, a.name)
@@ -249,4 +258,28 @@ func (a *account) finish(checkpoint core.Instance) (core.Restored, error) {
 	}
 	r.Genesis = g
 	return r, nil
+}
+
+// takeSetting takes in an intact setting, which makes up for those that are gone before it.
+func (a *account) takeSetting(b []byte) {
+	a.setting, a.settingGone = laterSetting(a.setting, b), false
+}
+
+// missSetting takes in that a setting may be gone, behind a batch with this commit index.
+func (a *account) missSetting(commit core.Instance) {
+	if !a.settingGone {
+		a.settingGone, a.settled = true, max(commit, a.begunAbove)
+	}
+}
+
+// chosenBySetting returns through which instance a setting with members shows the entries to be
+// chosen; they were written before it. The commit index may be lower: an append was split, or
+// there is damage below the checkpoint. A node that started so would ask the new voters about
+// instances that the old ones decided.
+func (a *account) chosenBySetting() core.Instance {
+	s, err := core.DecodeSetting(a.setting)
+	if err != nil || s.Members.At == 0 {
+		return 0
+	}
+	return min(s.At, a.last)
 }

@@ -643,3 +643,20 @@ func TestNoRoomLeavesNothingBehind(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, allZero(rest), "%d bytes behind the last batch", len(rest))
 }
+
+// A node whose damage is all below its checkpoint votes, so it must know all that it accepted.
+func TestDamageBelowTheCheckpointHidesNoEntry(t *testing.T) {
+	const last = 3 * maxDamagedEntries
+	d, o := simdisk.NewMem(0), options()
+	l := filled(t, d, o, 1)
+	for i := 2; i <= last; i++ {
+		l.Append([]core.Record{accepted(i, 1, "v")}, promised(1, i-1), core.Position(i))
+	}
+	syncAll(t, l)
+	require.NoError(t, l.Close())
+	require.NoError(t, d.Flip("log/001.tlog", 2*pageBytes+9, 1))
+	o.Checkpoint = 1
+	_, opened := mustOpen(t, d, o)
+	require.Empty(t, opened.Restored.Unknown)
+	require.Equal(t, last, int(opened.Restored.Commit)+len(opened.Restored.Entries))
+}

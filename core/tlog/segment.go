@@ -16,7 +16,7 @@ import (
 //
 //	offset  size  field
 //	     0     8  magic "ARKTLOG\n"
-//	     8     4  version of the format, 1 or 2
+//	     8     4  version of the format, 1 to 3
 //	    12     4  CRC32C of bytes 16..H-1
 //	    16     4  H, the length of this copy
 //	    20     1  which copy: 1 or 2
@@ -50,18 +50,22 @@ import (
 //	              highest instance and how many accepted entries (u64 each; zeros:
 //	              none), and 1 if notices of damage are among its records
 //	     …     …  newest setting: u16 length and bytes; empty: none yet
+//	              version 3 goes on, and is written only where promises are forgotten:
+//	     …    12  the highest member id that is void, u32, and the instance of the notice
 //	     H     …  zeros up to a multiple of 4096
 //
 // There are two copies because nothing of a segment can be judged without its
 // salt.
 const (
 	segmentMagic   = "ARKTLOG\n"
-	segmentVersion = 2
+	segmentVersion = 3
+	forgottenLen   = 12
+	forgottenSince = 3       // the core.Version whose builds read version 3
 	maxNumber      = 1 << 62 // of a segment or a batch: far from overflow
 	segmentFixed   = 145
 	maxName        = 1024 // bytes of a cluster id or a node name
 	maxSegmentHead = segmentFixed + core.MaxGenesisBytes + 2*(2+maxName) + 1 + maxRecords*tableEntryLen +
-		8 + contentLen + 2 + core.MaxSettingBytes
+		8 + contentLen + 2 + core.MaxSettingBytes + forgottenLen
 )
 
 // segmentHeader is what both copies say.
@@ -88,6 +92,8 @@ type segmentHeader struct {
 	oldest  uint64
 	holds   content // of the segment that this one follows
 	setting []byte
+
+	forgotten forgotten // what version 3 added
 }
 
 // content is what a segment holds, in short.
@@ -135,12 +141,20 @@ func (f *fields) content() content {
 // size returns the length of both copies.
 func (h *segmentHeader) size() int64 {
 	names := 2 + len(h.cluster) + 2 + len(h.node)
-	return 2 * padded(int64(segmentFixed+len(h.genesis)+names+1+len(h.before)*tableEntryLen+8+contentLen+2+len(h.setting)))
+	n := segmentFixed + len(h.genesis) + names + 1 + len(h.before)*tableEntryLen + 8 + contentLen + 2 + len(h.setting)
+	if h.forgotten.is {
+		n += forgottenLen
+	}
+	return 2 * padded(int64(n))
 }
 
 // encode returns both copies, padded.
 func (h *segmentHeader) encode() []byte {
-	b := append(segmentForm.begin(), 1)
+	form := segmentForm
+	if !h.forgotten.is {
+		form.version = 2
+	}
+	b := append(form.begin(), 1)
 	for _, x := range []uint64{h.number, h.salt} {
 		b = le.AppendUint64(b, x)
 	}
@@ -157,6 +171,9 @@ func (h *segmentHeader) encode() []byte {
 	b = appendTable(b, h.before)
 	b = h.holds.encode(le.AppendUint64(b, h.oldest))
 	b = appendStr(b, string(h.setting))
+	if f := h.forgotten; f.is {
+		b = le.AppendUint64(le.AppendUint32(b, uint32(f.id)), uint64(f.above))
+	}
 	return segmentForm.twice(segmentForm.end(b))
 }
 
@@ -186,6 +203,9 @@ func decodeSegmentHeader(b []byte, which byte) (h *segmentHeader, size int64, er
 		h.known, h.oldest, h.holds = true, f.u64(), f.content()
 		h.setting = append([]byte(nil), f.take(int(f.u16()))...)
 	}
+	if version > 2 {
+		h.forgotten = forgotten{true, core.MemberID(f.u32()), core.Instance(f.u64())}
+	}
 	size = padded(int64(length))
 	if f.bad || len(f.b) != 0 || int64(len(b)) < size || !allZero(b[length:size]) {
 		return nil, 0, fmt.Errorf("%w: fields", errSegment)
@@ -199,7 +219,7 @@ func (h *segmentHeader) check() error {
 			h.number, h.prev, h.replaced, h.first, h.carried)
 	}
 	if !saneState(h.state) || len(h.before) > maxRecords || h.base > maxInstance+1 ||
-		len(h.setting) > core.MaxSettingBytes {
+		len(h.setting) > core.MaxSettingBytes || h.forgotten.above > maxInstance {
 		return fmt.Errorf("%w: state", errSegment)
 	}
 	if h.oldest > h.number || h.holds.min > h.holds.max || h.holds.max > maxInstance {

@@ -128,7 +128,7 @@ func (l *Log) takeNotices(j *SyncJob) {
 		switch r := &l.queue.recs[i]; r.Kind {
 		case core.RecordForgotten:
 			l.damage = l.damage.clone()
-			l.damage.forget(r.Instance, place{j.at.segment, j.at.end})
+			l.damage.forget(r.Instance, r.Ballot.Member, place{j.at.segment, j.at.end})
 		case core.RecordHealed:
 			l.damage = l.damage.clone()
 			l.damage.heal(r.Instance)
@@ -140,7 +140,7 @@ func (l *Log) takeNotices(j *SyncJob) {
 
 // takeWriter takes the writer back from a job.
 func (l *Log) takeWriter() {
-	l.out = false
+	l.out, l.repeats = false, l.w.head.forgotten.is
 	if l.w.used {
 		l.space.ahead, l.w.used = false, false
 	}

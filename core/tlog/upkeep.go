@@ -142,7 +142,7 @@ func (l *Log) removable(keep core.Instance, retain Retention) bool {
 // before: there may be another one.
 func (l *Log) spared(i int, keep core.Instance) bool {
 	s := &l.segments[i]
-	return s.max < keep && !l.damage.keeps(s.number) && i+1 < len(l.segments)
+	return s.max < keep && !l.damage.keeps(s.number, l.repeats) && i+1 < len(l.segments)
 }
 
 // Collapsible returns how many of the oldest segments would go if at most leave

@@ -382,7 +382,7 @@ func TestInstallKeepsTheOrderOfPromises(t *testing.T) {
 	before := l.w.state.Promised
 	l.Append([]core.Record{accepted(12, 2, "waits")}, promised(2, 9), 10)
 	l.Append(nil, promised(3, 9), 11)
-	j := l.NextInstall(10)
+	j := l.NextInstall(10, nil)
 	j.Run()
 	require.NoError(t, l.FinishInstall(j))
 	require.Equal(t, before, l.w.state.Promised)
@@ -399,7 +399,7 @@ func TestInstall(t *testing.T) {
 	appendSync(t, l, 10, promised(2, 9), setting("s"), accepted(9, 2, "value 9"), accepted(10, 2, "ten"), accepted(11, 2, "eleven"))
 	l.Append([]core.Record{accepted(12, 2, "waits")}, promised(3, 9), 11)
 	old, late := l.NextRead(9, 12, 100), l.NextRead(11, 12, 100)
-	j := l.NextInstall(10)
+	j := l.NextInstall(10, nil)
 	require.Nil(t, l.NextSync())
 	j.Run()
 	require.NoError(t, l.FinishInstall(j))
@@ -485,7 +485,7 @@ func TestInstallKeepsWhatIsKnownOfDamage(t *testing.T) {
 	require.Equal(t, []core.Unknown{{Instance: 1, Ballot: maxBallot}, {Instance: 3, Ballot: core.Ballot{Round: 1, Member: 1}}},
 		opened.Restored.Unknown)
 	appendSync(t, l, 5, promised(2, 0))
-	j := l.NextInstall(2)
+	j := l.NextInstall(2, nil)
 	j.Run()
 	require.NoError(t, l.FinishInstall(j))
 	require.Len(t, lookAfter(t, l, 99, Retention{}), 1)
@@ -498,7 +498,7 @@ func TestInstallKeepsWhatIsKnownOfDamage(t *testing.T) {
 			opened.Restored.Unknown)
 		require.Equal(t, promised(2, 2), opened.Restored.HardState)
 	}
-	j = l.NextInstall(4)
+	j = l.NextInstall(4, nil)
 	j.Run()
 	require.NoError(t, l.FinishInstall(j))
 	require.NoError(t, l.Close())

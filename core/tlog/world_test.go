@@ -140,7 +140,7 @@ func (w *world) install(s core.Instance) error {
 	w.void = max(w.void, s)
 	w.allowed = max(w.allowed, s+1)
 	w.state.Commit = max(w.state.Commit, s)
-	j := w.l.NextInstall(s)
+	j := w.l.NextInstall(s, nil)
 	w.told = w.state.Promised
 	j.Run()
 	return w.l.FinishInstall(j)

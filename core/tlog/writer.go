@@ -23,14 +23,15 @@ type writer struct {
 	dirty     int64   // a write that found no room may have left something up to here; 0: none
 	holds     content // of the segment
 
-	number  uint64         // of the next batch
-	chain   uint32         // CRC of the last batch's header
-	table   []tableEntry   // of the last batch
-	spare   []tableEntry   // reused for the next table
-	state   core.HardState // of the last batch
-	genesis []byte
-	adopted core.SeatSet
-	setting []byte
+	number    uint64         // of the next batch
+	chain     uint32         // CRC of the last batch's header
+	table     []tableEntry   // of the last batch
+	spare     []tableEntry   // reused for the next table
+	state     core.HardState // of the last batch
+	genesis   []byte
+	adopted   core.SeatSet
+	setting   []byte
+	forgotten forgotten
 
 	// What the owner sets before a job: it goes into the next segment's header.
 	base   core.Instance
@@ -115,7 +116,9 @@ func (w *writer) note(recs []core.Record) {
 		case core.RecordAdopted:
 			w.adopted = core.SeatSet(le.Uint64(recs[i].Bytes))
 		case core.RecordSetting:
-			w.setting = recs[i].Bytes
+			w.setting = laterSetting(w.setting, recs[i].Bytes)
+		case core.RecordForgotten:
+			w.forgotten.add(forgotten{true, recs[i].Ballot.Member, recs[i].Instance})
 		default: // says nothing that they repeat
 		}
 	}
@@ -153,9 +156,7 @@ func (w *writer) commit(recs []core.Record, state core.HardState) (placed, error
 func (w *writer) need(recs []core.Record) error {
 	id := w.id
 	for i := range recs {
-		if version, since := recs[i].Needs(); version > max(id.needs, 1) {
-			id.needs, id.since = version, since
-		}
+		id.need(&recs[i])
 	}
 	if id.needs == w.id.needs {
 		return nil
@@ -269,6 +270,9 @@ func (w *writer) begin(h segmentHeader) error {
 	h.base, h.oldest = w.base, w.oldest
 	h.genesis, h.adopted, h.setting, h.chain = w.genesis, w.adopted, w.setting, w.chain
 	h.known = true
+	if w.id.needs >= forgottenSince {
+		h.forgotten = w.forgotten
+	}
 	f, allocated, err := w.create(segmentName(h.number))
 	if err != nil {
 		return err
@@ -327,6 +331,7 @@ func (w *writer) name() error {
 	}
 	id := w.id
 	id.newest = w.head.number
+	id.need(&core.Record{Kind: core.RecordSetting, Bytes: w.head.setting}) // it may be a checkpoint's
 	if err := writeID(w.d, w.opts.Dir, &id); err != nil {
 		return err
 	}

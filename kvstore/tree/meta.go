@@ -22,7 +22,7 @@ const (
 	metaCRC     = PageSize - 4
 
 	// MaxState is the longest Meta.State, in bytes.
-	MaxState = 2048
+	MaxState = metaCRC - metaState
 )
 
 var metaMagic = []byte("ARKTREE\n")

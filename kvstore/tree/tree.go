@@ -135,6 +135,15 @@ func (t *Tree) Meta() Meta { return t.newest().Meta }
 // is kept back to it.
 func (t *Tree) OlderApplied() core.Instance { return t.slots[1-newestOf(&t.slots)].Applied }
 
+// Settle makes sure that no later Open falls back to the older checkpoint after a power loss,
+// for a log that doesn't reach back to it.
+func (t *Tree) Settle() error {
+	if err := t.file.Sync(); err != nil {
+		return fmt.Errorf("tree: the store file can't be synced: %w", syncError{err})
+	}
+	return nil
+}
+
 // Root returns the newest checkpoint's content, retained once for the caller, which
 // releases it. Any goroutine may ask.
 func (t *Tree) Root() *Root {

@@ -1,0 +1,181 @@
+package tlog
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+)
+
+// waiver is the value of instance i in these tests: each one changes the setting.
+func waiver(i int) core.Value {
+	return core.WaiverValue(core.Waiver{Datacentre: string(rune('a' + i)), Waived: true})
+}
+
+func settingAt(through int) (b []byte) {
+	for i := 1; i <= through; i++ {
+		b = core.SettingAfter(b, core.Instance(i), waiver(i))
+	}
+	return b
+}
+
+func settingRecord(through int) core.Record {
+	return core.Record{Kind: core.RecordSetting, Bytes: settingAt(through)}
+}
+
+// requireSettled starts twice without a store, and returns the commit index.
+func requireSettled(t *testing.T, d *simdisk.Mem) (commit core.Instance) {
+	t.Helper()
+	for range 2 {
+		l, opened := mustOpen(t, d, options())
+		s, err := core.DecodeSetting(opened.Restored.Setting)
+		require.NoError(t, err)
+		commit = opened.Restored.Commit
+		require.GreaterOrEqual(t, s.At, commit, "%v", opened.Report)
+		require.Equal(t, string(settingAt(int(s.At))), string(opened.Restored.Setting))
+		require.NoError(t, l.Close())
+	}
+	return commit
+}
+
+func TestSetting_ADamagedRecordIsComputedAgain(t *testing.T) {
+	origin := simdisk.NewMem(0)
+	l, _ := mustOpen(t, origin, options())
+	appendSync(t, l, 1, promised(1, 0), genesisRecord())
+	from := l.w.end
+	for i := 1; i <= 3; i++ {
+		appendSync(t, l, core.Position(2*i), promised(1, i-1), accepted(i, 1, string(waiver(i))))
+		appendSync(t, l, core.Position(2*i+1), promised(1, i), settingRecord(i))
+	}
+	appendSync(t, l, 8, promised(2, 3))
+	require.NoError(t, l.Close())
+	const inHeader, inBody = 9, batchFixed + 2*tableEntryLen + 1
+	for _, at := range []int64{inHeader, inBody} {
+		for batches := range 1 << 6 {
+			d := origin.Clone()
+			for k := range int64(6) {
+				if batches>>k&1 == 1 {
+					require.NoError(t, d.Flip("log/001.tlog", from+k*pageBytes+at, 1))
+				}
+			}
+			if commit := requireSettled(t, d); batches&0b010101 == 0 {
+				require.EqualValues(t, 3, commit, "no entry is damaged")
+			}
+		}
+	}
+}
+
+func TestSetting_GoneWithItsEntriesIsRefused(t *testing.T) {
+	d := simdisk.NewMem(0)
+	l := filled(t, d, plain(), 3)
+	appendSync(t, l, 4, promised(1, 3), settingRecord(3))
+	appendSync(t, l, 5, promised(2, 3))
+	require.Equal(t, []string{"remove 1"}, lookAfter(t, l, 4, Retention{}))
+	require.NoError(t, l.Close())
+	require.NoError(t, d.Flip("log/002.tlog", 2*pageBytes+9, 1))
+	o := plain()
+	_, _, err := Open(d, o)
+	require.ErrorIs(t, err, ErrDamaged)
+	o.Checkpoint, o.Setting = 3, settingAt(3)
+	_, opened := mustOpen(t, d, o)
+	require.Equal(t, settingAt(3), opened.Restored.Setting, "the store has it")
+}
+
+func TestSetting_OfACheckpointOutlivesTheStore(t *testing.T) {
+	for _, installed := range []bool{false, true} {
+		d, o := simdisk.NewMem(0), options()
+		require.NoError(t, filled(t, d, o, 1).Close())
+		o.Checkpoint, o.Setting, o.Installed = 1, settingAt(1), installed
+		l, _ := mustOpen(t, d, o)
+		require.NoError(t, l.Close())
+		require.EqualValues(t, 1, requireSettled(t, d))
+	}
+}
+
+// Each record is a batch, and the process ends behind each. Older settings still wait when the
+// snapshot is installed.
+func TestSetting_IsNeverBehindTheCommitIndex(t *testing.T) {
+	d, o := simdisk.NewMem(0), plain()
+	o.BatchBytes = 1
+	l, _ := mustOpen(t, d, o)
+	learn := func(i int) {
+		l.Append([]core.Record{accepted(i, 1, string(waiver(i))), settingRecord(i)}, promised(1, i), core.Position(i))
+	}
+	drain := func() {
+		for j := l.NextSync(); j != nil; j = l.NextSync() {
+			image := d.Clone()
+			image.Crash()
+			requireSettled(t, image)
+			j.Run()
+			_, err := l.FinishSync(j)
+			require.NoError(t, err)
+		}
+	}
+	learn(1)
+	drain()
+	for i := 2; i < 8; i++ {
+		learn(i)
+	}
+	j := l.NextInstall(9, settingAt(9))
+	j.Run()
+	require.NoError(t, l.FinishInstall(j))
+	drain()
+	require.Equal(t, settingAt(9), l.w.setting, "for the next header")
+}
+
+// The log of a readmitted disk shrinks like any other. Its segments are smaller than a header
+// with the longest setting.
+func TestVoidMemberIDsAndALongSettingOutliveEverything(t *testing.T) {
+	d, o := simdisk.NewMem(0), plain()
+	o.Compress, o.SegmentBytes = true, pageBytes
+	s := core.Setting{At: 1, Version: 3, Since: 1, Waived: []string{""}}
+	s.Waived[0] = strings.Repeat("x", core.MaxSettingBytes-len(core.EncodeSetting(nil, s)))
+	long := core.EncodeSetting(nil, s)
+	forgot := func(id core.MemberID) core.Record {
+		return core.Record{Kind: core.RecordForgotten, Ballot: core.Ballot{Member: id}}
+	}
+	l, _ := mustOpen(t, d, o)
+	restart := func(want core.MemberID) {
+		t.Helper()
+		for range 2 {
+			require.NoError(t, l.Close())
+			report, err := Verify(io.Discard, d, o.Dir)
+			require.NoError(t, err)
+			require.Empty(t, report.Damage)
+			var opened *Opened
+			l, opened = mustOpen(t, d, o)
+			r := opened.Restored
+			require.Equal(t, []any{true, want, long}, []any{r.Forgotten, r.ForgottenID, r.Setting})
+		}
+	}
+	appendSync(t, l, 1, promised(1, 0), genesisRecord(), core.Record{Kind: core.RecordSetting, Bytes: long}, forgot(7), forgot(5))
+	restart(7)
+	appendSync(t, l, 1, promised(1, 0), forgot(9))
+	for i := 1; i <= 6; i++ {
+		appendSync(t, l, core.Position(1+i), promised(1, i), accepted(i, 1, "v"))
+	}
+	lookAfter(t, l, 7, Retention{Segments: 3})
+	require.Greater(t, l.First(), core.Instance(2))
+	restart(9)
+	appendSync(t, l, 1, promised(1, 6), forgot(11))
+	l, _ = installAndOpen(t, d, l, 20)
+	restart(11)
+}
+
+func TestSetting_MembersAreNotAheadOfTheCommitIndexOfAVoter(t *testing.T) {
+	d, o := simdisk.NewMem(0), options()
+	l := filled(t, d, o, 3)
+	s := core.Setting{At: 3, Members: testGenesis().Membership()}
+	s.Members.At = 3
+	appendSync(t, l, 4, promised(1, 3), core.Record{Kind: core.RecordSetting, Bytes: core.EncodeSetting(nil, s)})
+	require.NoError(t, l.Close())
+	require.NoError(t, d.Flip("log/001.tlog", 2*pageBytes+9, 1))
+	o.Checkpoint = 1
+	_, opened := mustOpen(t, d, o)
+	require.Empty(t, opened.Restored.Unknown)
+	require.EqualValues(t, 3, opened.Restored.Commit)
+}
