@@ -14,7 +14,12 @@ import (
 // Config says which cluster to talk to. Cluster and Nodes are required.
 type Config struct {
 	Cluster string // the cluster id, as in the nodes' configuration
-	Nodes   []Node
+	Nodes   []Node // one that answers is enough: the Client learns of the others
+
+	// FixedNodes keeps the Client to Nodes: it learns no names and addresses from the cluster.
+	FixedNodes bool
+	// MembersPeriod is how often it asks for the members, from its first call on. 0: 1 s.
+	MembersPeriod time.Duration
 
 	// TLS, if set, is used on every connection.
 	TLS *tls.Config
@@ -50,16 +55,16 @@ const (
 	DefaultDialTimeout   = time.Second
 	DefaultStallTimeout  = 3 * time.Second
 	DefaultAnswerTimeout = 30 * time.Second
+	DefaultMembersPeriod = time.Second
 	DefaultConnections   = 4
 )
 
 // Client is a connection to a cluster. Its methods may be called from any number
 // of goroutines.
 type Client struct {
-	cfg    Config
-	nodes  []*node
-	byName map[string]*node
-	finder finder
+	cfg       Config
+	directory directory
+	finder    finder
 
 	// local is the node that reads go to which need no master.
 	local atomic.Pointer[node]
@@ -89,13 +94,16 @@ func New(cfg Config) (*Client, error) {
 	if cfg.AnswerTimeout <= 0 {
 		cfg.AnswerTimeout = DefaultAnswerTimeout
 	}
+	if cfg.MembersPeriod <= 0 {
+		cfg.MembersPeriod = DefaultMembersPeriod
+	}
 	if cfg.Connections <= 0 {
 		cfg.Connections = DefaultConnections
 	}
 	if cfg.Dial == nil {
 		cfg.Dial = (&net.Dialer{Control: noticeLoss}).DialContext
 	}
-	c := &Client{cfg: cfg, byName: map[string]*node{}}
+	c := &Client{cfg: cfg}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	for _, n := range cfg.Nodes {
 		if err := c.addNode(n); err != nil {
@@ -103,7 +111,7 @@ func New(cfg Config) (*Client, error) {
 			return nil, err
 		}
 	}
-	c.finder.client = c
+	c.finder.client, c.directory.client = c, c
 	return c, nil
 }
 
@@ -111,7 +119,7 @@ func (c *Client) addNode(n Node) error {
 	switch {
 	case n.Name == "":
 		return errors.New("arakoon: a node in Config.Nodes has no name")
-	case c.byName[n.Name] != nil:
+	case c.directory.named(n.Name) != nil:
 		return fmt.Errorf("arakoon: node %q is twice in Config.Nodes", n.Name)
 	case len(n.Addresses) == 0:
 		return fmt.Errorf("arakoon: node %q has no address", n.Name)
@@ -121,11 +129,7 @@ func (c *Client) addNode(n Node) error {
 			return fmt.Errorf("arakoon: node %q: address %q is not host:port", n.Name, a)
 		}
 	}
-	nd := &node{client: c, name: n.Name, addresses: n.Addresses}
-	nd.reads = pool{node: nd, stall: stallBreaks}
-	nd.updates = pool{node: nd, stall: stallRetires}
-	c.nodes = append(c.nodes, nd)
-	c.byName[n.Name] = nd
+	c.directory.nodes = append(c.directory.nodes, newNode(c, n.Name, n.Addresses))
 	return nil
 }
 
@@ -137,9 +141,6 @@ func (c *Client) Close() error {
 	c.closed = true
 	c.mu.Unlock()
 	c.stop()
-	for _, n := range c.nodes {
-		n.close()
-	}
 	c.tasks.Wait()
 	return nil
 }

@@ -354,7 +354,7 @@ func TestSilentMasterIsLeftButNotForgotten(t *testing.T) {
 	slow := make(chan error, 1)
 	go func() { slow <- c.Set(ctx, "slow", nil) }()
 	require.Eventually(t, func() bool { // until its connection is retired
-		n := c.byName["n0"]
+		n := c.directory.named("n0")
 		n.updates.mu.Lock()
 		defer n.updates.mu.Unlock()
 		return len(n.updates.conns) > 0 && !n.updates.conns[0].usable()

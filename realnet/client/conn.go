@@ -296,6 +296,20 @@ func (c *conn) retire() bool {
 	return !c.idle()
 }
 
+// drain takes no more requests, and ends the connection with its last answer. One with reads
+// under way is left for the next time: it would no longer notice a node that is silent.
+func (c *conn) drain() {
+	c.mu.Lock()
+	if c.err == nil && (c.stall == stallRetires || c.load.Load() == 0) {
+		c.err = errRetired
+	}
+	idle := c.idle()
+	c.mu.Unlock()
+	if idle {
+		c.end(errRetired)
+	}
+}
+
 // head is the request that the next answer is for.
 func (c *conn) head() *call {
 	c.mu.Lock()

@@ -24,6 +24,12 @@
 // waits for as long as the cluster is down. An update that has been sent waits for
 // Config.AnswerTimeout at most.
 //
+// # Members
+//
+// From its first call on the Client asks the cluster for its members, every second and
+// whenever it can't find the master. So it outlives all machines of Config.Nodes; a new
+// Client needs one of them. With servers that don't tell, it keeps to Config.Nodes.
+//
 // # What is repeated, and what isn't
 //
 // Reads are repeated elsewhere when a connection breaks or a node is silent. An
@@ -38,5 +44,5 @@
 //
 // client.go (New, Close), calls.go (one method per command), sequence.go, scan.go
 // are the interface; retry.go decides what is repeated; master.go finds the
-// master; pool.go and conn.go hold the connections; errors.go the errors.
+// master, directory.go the members; pool.go and conn.go hold the connections; errors.go the errors.
 package client

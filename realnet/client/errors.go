@@ -36,7 +36,7 @@ var (
 	ErrRefused = errors.New("refused")
 	// ErrClosed: the Client was closed.
 	ErrClosed = errors.New("the client is closed")
-	// ErrUnknownNode: no such node is in Config.Nodes.
+	// ErrUnknownNode: no such node is in Config.Nodes, or known as a member.
 	ErrUnknownNode = errors.New("no such node is configured")
 )
 

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -38,6 +39,9 @@ type fake struct {
 	gone chan struct{}
 	wg   sync.WaitGroup
 	seen int // connections
+	// members is what it tells of them; nil: it is an old server.
+	members *Membership
+	asked   int // for them
 }
 
 // reaction is what a node does with a request. Zero: what a good one does.
@@ -169,7 +173,7 @@ func (f *fake) handle(nc net.Conn, r wire.Request) bool {
 	hook := f.hook
 	f.mu.Unlock()
 	var re reaction
-	if hook != nil {
+	if hook != nil && r.Op != wire.OpUserHook {
 		re = hook(r)
 	}
 	if !re.bad() {
@@ -202,6 +206,14 @@ func (f *fake) answer(r wire.Request) (b []byte, closes bool) {
 			o = command.Some([]byte(f.master))
 		}
 		return wire.AppendOption(wire.AppendOK(nil), o), false
+	case r.Op == wire.OpUserHook:
+		if f.asked++; f.members == nil {
+			return fail(command.CodeUserHookNotFound, r.Name)
+		}
+		m := *f.members
+		m.Source, m.Serving = f.name, f.master == f.name
+		text, _ := json.Marshal(m)
+		return wire.AppendString(wire.AppendOK(nil), text), false
 	case r.Op == wire.OpGetTxID:
 		return wire.AppendStamp(nil, int64(f.sets)), false
 	case r.Op == wire.OpVersion:

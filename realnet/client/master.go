@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -17,6 +18,7 @@ type finder struct {
 	mu     sync.Mutex
 	master *node  // as far as known
 	round  *round // under way
+	failed bool   // the last round found none
 }
 
 // round is one question to all nodes, for everybody who waits for its end.
@@ -24,6 +26,11 @@ type round struct {
 	done     chan struct{} // closed when the fields below are set
 	master   *node
 	failures []Failure
+
+	again    bool // the one before found none
+	claims   chan claim
+	asked    map[*node]bool // true until it has answered or failed
+	answered []*node
 }
 
 // known returns the master without asking anybody.
@@ -54,7 +61,7 @@ func (f *finder) ask(ctx context.Context) (*round, error) {
 	f.mu.Lock()
 	r := f.round
 	if r == nil {
-		r = &round{done: make(chan struct{})}
+		r = &round{done: make(chan struct{}), again: f.failed, claims: make(chan claim), asked: map[*node]bool{}}
 		if !f.client.task(func() { f.run(r) }) {
 			f.mu.Unlock()
 			return nil, ErrClosed
@@ -79,36 +86,65 @@ type claim struct {
 }
 
 func (f *finder) run(r *round) {
-	nodes := f.client.nodes
 	ctx, cancel := context.WithTimeout(f.client.ctx, 2*f.client.cfg.DialTimeout)
 	defer cancel()
-	claims := make(chan claim, len(nodes))
-	for _, n := range nodes {
-		if !f.client.task(func() { claims <- n.whoMaster(ctx) }) {
-			claims <- claim{node: n, at: n.name, err: ErrClosed}
-		}
+	for r.master == nil && f.askNew(ctx, r) {
+		r.take(<-r.claims)
 	}
-	for range nodes {
-		c := <-claims
-		switch {
-		case c.err != nil:
-			r.failures = append(r.failures, Failure{c.at, c.err})
-		case c.master == c.node.name:
-			r.master = c.node
-		case c.master == "":
-			r.failures = append(r.failures, Failure{c.at, errNoMasterKnown})
-		default:
-			r.failures = append(r.failures, Failure{c.at, elsewhere(c.master)})
-		}
-		if r.master != nil {
-			break
-		}
+	if r.master != nil {
+		f.client.directory.poll(r.master)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.master = r.master
+	f.master, f.failed = r.master, r.master == nil
 	f.round = nil
 	close(r.done)
+}
+
+// askNew asks the nodes that r hasn't asked, and reports whether an answer is worth waiting for.
+// That of a node that is no member isn't, once a member has answered: a machine that was
+// replaced and switched off would add a time-out to every change of master.
+func (f *finder) askNew(ctx context.Context, r *round) (wait bool) {
+	nodes, outside := f.client.directory.candidates()
+	for _, n := range nodes {
+		if _, asked := r.asked[n]; !asked && ctx.Err() == nil {
+			r.asked[n] = f.client.task(func() { f.askNode(ctx, r, n) })
+		}
+	}
+	heard := slices.ContainsFunc(r.answered, func(n *node) bool { return !outside[n] })
+	return slices.ContainsFunc(nodes, func(n *node) bool { return r.asked[n] && (!heard || !outside[n]) })
+}
+
+// askNode asks one node for the master, and for the members if the master may be a node, or at
+// an address, that the Client doesn't know.
+func (f *finder) askNode(ctx context.Context, r *round, n *node) {
+	d := &f.client.directory
+	c := n.whoMaster(ctx)
+	if c.err == nil && c.master != n.name && (r.again || d.named(c.master) == nil) {
+		d.learn(ctx, n)
+	}
+	select {
+	case r.claims <- c:
+	case <-r.done:
+	}
+}
+
+// take notes what a node answered.
+func (r *round) take(c claim) {
+	r.asked[c.node] = false
+	if c.err == nil {
+		r.answered = append(r.answered, c.node)
+	}
+	switch {
+	case c.err != nil:
+		r.failures = append(r.failures, Failure{c.at, c.err})
+	case c.master == c.node.name:
+		r.master = c.node
+	case c.master == "":
+		r.failures = append(r.failures, Failure{c.at, errNoMasterKnown})
+	default:
+		r.failures = append(r.failures, Failure{c.at, elsewhere(c.master)})
+	}
 }
 
 // whoMaster asks one node, on a connection that carries nothing else: no answer in time

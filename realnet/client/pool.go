@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -24,16 +25,50 @@ const maxIdle = 4
 // node is one node of the cluster, with the connections to it. Reads and updates
 // have their own: a read must not wait behind an update on its way to the disks.
 type node struct {
-	client    *Client
-	name      string
-	addresses []string
-	reads     pool
-	updates   pool
+	client     *Client
+	name       string
+	configured []string // its addresses in Config.Nodes; none: the cluster told of it
+	reads      pool
+	updates    pool
 
-	mu   sync.Mutex
-	good int     // index of the address that worked last
-	idle []*conn // for calls that travel alone
-	all  []*conn // every one that has not ended
+	left     atomic.Bool               // it was a member, and is none
+	oldUntil atomic.Pointer[time.Time] // it isn't asked for the members before
+
+	mu        sync.Mutex
+	addresses []string // the configured ones, then the cluster's; replaced, never changed
+	good      string   // the one that worked last
+	idle      []*conn  // for calls that travel alone
+	all       []*conn  // every one that has not ended
+}
+
+func newNode(c *Client, name string, configured []string) *node {
+	n := &node{client: c, name: name, configured: configured, addresses: configured}
+	n.reads = pool{node: n, stall: stallBreaks}
+	n.updates = pool{node: n, stall: stallRetires}
+	return n
+}
+
+// learnAddresses puts the addresses that the cluster knows behind the configured ones. Those
+// stay: through a tunnel or a proxy they are the only ones that work.
+func (n *node) learnAddresses(learned []string) {
+	if len(learned) == 0 {
+		return
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.addresses = slices.Concat(n.configured, slices.DeleteFunc(learned, func(a string) bool { return slices.Contains(n.configured, a) }))
+}
+
+// nextAddress gives up the address in use, if there is another one.
+func (n *node) nextAddress() {
+	n.mu.Lock()
+	was := n.good
+	n.good = n.addresses[(slices.Index(n.addresses, was)+1)%len(n.addresses)]
+	changed := n.good != was
+	n.mu.Unlock()
+	if changed {
+		n.drain()
+	}
 }
 
 // pool is a set of connections of a kind, opened as the load asks for them.
@@ -163,17 +198,17 @@ func (n *node) putIdle(c *conn, err error) {
 // connect tries the node's addresses in turn, the last good one first.
 func (n *node) connect(ctx context.Context, stall stallRule, quiet time.Duration) (*conn, error) {
 	n.mu.Lock()
-	good := n.good
+	addresses, good := n.addresses, max(slices.Index(n.addresses, n.good), 0)
 	n.mu.Unlock()
 	var last error
-	for i := range n.addresses {
-		at := (good + i) % len(n.addresses)
-		nc, err := n.dialOne(ctx, n.addresses[at])
+	for i := range addresses {
+		at := addresses[(good+i)%len(addresses)]
+		nc, err := n.dialOne(ctx, at)
 		if err != nil {
 			last = err
 			continue
 		}
-		c := newConn(nc, n.name+" ("+n.addresses[at]+")", stall, quiet)
+		c := newConn(nc, n.name+" ("+at+")", stall, quiet)
 		if stall == stallRetires {
 			c.stalled = func() { n.client.finder.forget(n) } // others may have a new master
 		}
@@ -187,14 +222,15 @@ func (n *node) connect(ctx context.Context, stall stallRule, quiet time.Duration
 }
 
 // adopt runs a connection until it ends.
-func (n *node) adopt(c *conn, at int) error {
+func (n *node) adopt(c *conn, at string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	first := wire.AppendPrologue(nil, n.client.cfg.Cluster)
 	if !n.client.task(func() { c.write(first) }) {
 		return ErrClosed
 	}
-	if !n.client.task(func() { c.read(); n.forget(c) }) {
+	release := context.AfterFunc(n.client.ctx, func() { c.end(ErrClosed) })
+	if !n.client.task(func() { c.read(); release(); n.forget(c) }) {
 		return ErrClosed
 	}
 	n.good = at
@@ -228,12 +264,13 @@ func (n *node) dialOne(ctx context.Context, address string) (net.Conn, error) {
 	return tc, nil
 }
 
-// close ends all connections; the Client's context has ended before.
-func (n *node) close() {
+// drain lets each connection end once it has its answers, and returns how many there were.
+func (n *node) drain() int {
 	n.mu.Lock()
 	all := slices.Clone(n.all)
 	n.mu.Unlock()
 	for _, c := range all {
-		c.end(ErrClosed)
+		c.drain()
 	}
+	return len(all)
 }

@@ -176,7 +176,7 @@ func (c *Client) follow(from *node, e *command.Error) {
 		return // too busy: the same node is asked again
 	}
 	c.finder.forget(from)
-	if to := c.byName[e.Message]; to != nil && to != from {
+	if to := c.directory.named(e.Message); to != nil && to != from {
 		c.finder.hint(to)
 	}
 }
@@ -206,10 +206,12 @@ func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 			return wire.Reply{}, c.giveUp(&s, ErrUnavailable, err)
 		}
 		var stale error
-		for i := range c.nodes {
-			nd := c.localNode(i)
+		for nd := range c.localNodes {
 			s.attempts++
 			reply, at, _, err := r.send(ctx, nd)
+			if err == nil {
+				c.directory.poll(nd)
+			}
 			switch {
 			case err == nil && reply.Err == nil:
 				c.local.Store(nd)
@@ -234,27 +236,27 @@ func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 	}
 }
 
-// localNode is the i-th node to ask for a read that needs no master.
-func (c *Client) localNode(i int) *node {
+// localNodes yields the nodes to ask for a read that needs no master.
+func (c *Client) localNodes(yield func(*node) bool) {
 	first := c.local.Load()
-	if first == nil {
-		first = c.nodes[rand.IntN(len(c.nodes))]
-		if !c.local.CompareAndSwap(nil, first) {
-			first = c.local.Load()
+	if first == nil || first.left.Load() {
+		c.local.CompareAndSwap(first, c.directory.readers()[0])
+		first = c.local.Load()
+	}
+	if !yield(first) {
+		return
+	}
+	for _, n := range c.directory.readers() {
+		if n != first && !yield(n) {
+			return
 		}
 	}
-	for at, n := range c.nodes {
-		if n == first {
-			return c.nodes[(at+i)%len(c.nodes)]
-		}
-	}
-	return first
 }
 
 // on sends r to one node and nowhere else.
 func (c *Client) on(ctx context.Context, name string, r request) (wire.Reply, error) {
 	s := story{op: r.op.String()}
-	n := c.byName[name]
+	n := c.directory.named(name)
 	if n == nil {
 		return wire.Reply{}, s.fail(ErrUnknownNode, fmt.Errorf("node %q", name))
 	}

@@ -29,6 +29,10 @@ func AppendCopyDBToHead(b []byte, keep int32) []byte {
 	return AppendInt32(appendWord(b, OpCopyDBToHead), keep)
 }
 
+// HookMembers is the only user hook. It answers with a string: the cluster's members, as JSON. A
+// hook is Arakoon's own way to extend the protocol, so any server can say that it has none.
+const HookMembers = "arakoon-go.members"
+
 // AppendUserHook appends USER_HOOK.
 func AppendUserHook(b []byte, c Consistency, name string) []byte {
 	return AppendString(appendConsistency(appendWord(b, OpUserHook), c), name)

@@ -68,7 +68,7 @@ func (d *replyReader) result(a *Reply, op Op) {
 	switch op {
 	case OpSet, OpDelete, OpSequence, OpSyncedSequence, OpConfirm, OpAssert, OpAssertExists,
 		OpNop, OpFlushStore, OpDropMaster, OpOptDB, OpDefragDB, OpCopyDBToHead:
-	case OpPing, OpGet, OpCurrentState, OpStatistics:
+	case OpPing, OpGet, OpCurrentState, OpStatistics, OpUserHook:
 		a.Bytes = d.string()
 	case OpWhoMaster, OpTestAndSet, OpReplace, OpUserFunction:
 		a.Option = d.option()

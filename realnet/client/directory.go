@@ -1,0 +1,199 @@
+package client
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+)
+
+// directory has the nodes: those of Config.Nodes for good, and the cluster's other members for
+// as long as they are members.
+type directory struct {
+	client  *Client
+	polling sync.Once
+
+	mu      sync.Mutex
+	nodes   []*node
+	members *Membership // the newest that was heard; nil: none
+	former  []*node     // forgotten, with connections that have not ended yet
+}
+
+// oldServerPause is how long a node isn't asked for the members again that doesn't know the
+// question: it closes the connection each time.
+const oldServerPause = time.Minute
+
+// named returns the node of that name, or nil.
+func (d *directory) named(name string) *node {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.find(name)
+}
+
+// find is named with mu held.
+func (d *directory) find(name string) *node {
+	if i := slices.IndexFunc(d.nodes, func(n *node) bool { return n.name == name }); i >= 0 {
+		return d.nodes[i]
+	}
+	return nil
+}
+
+// candidates returns the nodes to ask for the master, and which of them are no members.
+func (d *directory) candidates() (all []*node, outside map[*node]bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	outside = map[*node]bool{}
+	for _, n := range d.nodes {
+		outside[n] = d.members != nil && d.members.Find(n.name) == nil
+	}
+	return slices.Clone(d.nodes), outside
+}
+
+// readers returns the nodes for a read that needs no master: the configured ones, which the
+// caller chose; then other voters with data; last those that have left, and may learn no more.
+func (d *directory) readers() []*node {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	var chosen, others, left []*node
+	for _, n := range d.nodes {
+		if n.left.Load() {
+			left = append(left, n)
+		} else if len(n.configured) > 0 {
+			chosen = append(chosen, n)
+		} else if m := d.members.Find(n.name); m.Voter && !m.Witness {
+			others = append(others, n)
+		}
+	}
+	return slices.Concat(shuffled(chosen), shuffled(others), left)
+}
+
+func shuffled(nodes []*node) []*node {
+	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	return nodes
+}
+
+// believes reports whether m replaces what is known. A node that slept would bring back machines
+// that are gone; that the cluster was founded anew only its master can say. The caller holds mu.
+func (d *directory) believes(m *Membership) bool {
+	switch {
+	case len(m.Members) == 0:
+		return false
+	case d.members == nil:
+		return true
+	case d.members.Cluster != m.Cluster:
+		return m.Serving
+	default:
+		return !m.Before(d.members)
+	}
+}
+
+// take makes the nodes follow a membership.
+func (d *directory) take(m *Membership) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.believes(m) {
+		return
+	}
+	for i := range m.Members {
+		d.admit(&m.Members[i])
+	}
+	d.dismiss(m)
+	d.members = m
+}
+
+// admit notes a member and its addresses. The caller holds mu.
+func (d *directory) admit(m *Member) {
+	n, addresses := d.find(m.Name), m.Addresses()
+	if n == nil {
+		if len(addresses) == 0 || m.Name == "" {
+			return
+		}
+		n = newNode(d.client, m.Name, nil)
+		d.nodes = append(d.nodes, n)
+	}
+	n.left.Store(false)
+	n.learnAddresses(addresses)
+}
+
+// dismiss sees to the members that m no longer has. Their connections end when the answers are
+// there: to close them would make outcomes unknown. The caller holds mu.
+func (d *directory) dismiss(m *Membership) {
+	d.former = slices.DeleteFunc(d.former, func(n *node) bool { return n.drain() == 0 })
+	d.nodes = slices.DeleteFunc(d.nodes, func(n *node) bool {
+		if m.Find(n.name) != nil || d.members == nil || d.members.Find(n.name) == nil {
+			return false
+		}
+		n.left.Store(true)
+		d.client.finder.forget(n)
+		if len(n.configured) == 0 {
+			d.former = append(d.former, n)
+		}
+		return len(n.configured) == 0
+	})
+}
+
+// learn asks a node for the members; nil if it doesn't tell.
+func (d *directory) learn(ctx context.Context, n *node) (m *Membership, reached bool) {
+	if until := n.oldUntil.Load(); d.client.cfg.FixedNodes || until != nil && time.Now().Before(*until) {
+		return nil, true
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*d.client.cfg.DialTimeout)
+	defer cancel()
+	reply, _, err := n.alone(ctx, wire.OpUserHook, membersRequest())
+	if reply.Err != nil && reply.Err.Code != command.CodeMaxConnections && reply.Err.Code != command.CodeGoingDown {
+		n.oldUntil.Store(new(time.Now().Add(oldServerPause)))
+	}
+	if err != nil || reply.Err != nil {
+		return nil, err == nil
+	}
+	if m, err = decodeMembers(reply.Bytes); err != nil {
+		return nil, true
+	}
+	d.take(m)
+	if m.Source != n.name {
+		n.nextAddress() // another node has got this one
+	}
+	return m, true
+}
+
+// poll asks for the members from now on, first of a node that has answered. Else a Client that
+// is idle, or reads locally, would know no living node once all were replaced.
+func (d *directory) poll(n *node) {
+	c := d.client
+	if c.cfg.FixedNodes {
+		return
+	}
+	d.polling.Do(func() {
+		c.task(func() {
+			tick := time.NewTicker(c.cfg.MembersPeriod)
+			defer tick.Stop()
+			for from := n; ; {
+				from = d.refresh(from)
+				select {
+				case <-tick.C:
+				case <-c.ctx.Done():
+					return
+				}
+			}
+		})
+	})
+}
+
+// refresh learns from n, and from the master if n isn't that. It returns which to ask next time.
+func (d *directory) refresh(n *node) *node {
+	c := d.client
+	m, reached := d.learn(c.ctx, n)
+	if reached && (m == nil || m.Serving) {
+		return n
+	}
+	r, err := c.finder.ask(c.ctx)
+	if err != nil || r.master == nil {
+		return n
+	}
+	d.learn(c.ctx, r.master)
+	return r.master
+}

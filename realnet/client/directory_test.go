@@ -1,0 +1,138 @@
+package client
+
+import (
+	"context"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// membership has these nodes as its voters, since an instance.
+func membership(at uint64, voters ...*fake) *Membership {
+	m := &Membership{Cluster: "5a0c91e7", At: at}
+	for _, f := range voters {
+		m.Members = append(m.Members, Member{Name: f.name, Voter: true, IPs: []string{"127.0.0.1"}, ClientPort: f.ln.Addr().(*net.TCPAddr).Port})
+	}
+	return m
+}
+
+// elect lets all nodes tell of these voters, of which the first is master.
+func (c *cluster) elect(at uint64, voters ...*fake) {
+	c.set(func() {
+		c.master = voters[0].name
+		for _, f := range c.nodes {
+			f.members = membership(at, voters...)
+		}
+	})
+}
+
+func firstOnly(cfg *Config) { cfg.Nodes = cfg.Nodes[:1] }
+func noPolls(cfg *Config)   { cfg.MembersPeriod = time.Hour }
+func fastPolls(cfg *Config) { cfg.MembersPeriod = time.Millisecond }
+
+func patient(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func (c *Client) awaitMembers(t *testing.T, at uint64) {
+	require.Eventually(t, func() bool {
+		c.directory.mu.Lock()
+		defer c.directory.mu.Unlock()
+		return c.directory.members != nil && c.directory.members.At == at
+	}, 20*time.Second, time.Millisecond)
+}
+
+func TestMembers_AMasterOfAnotherNameIsFoundInOneRound(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	c.elect(1, c.nodes[1], c.nodes[0])
+	r, err := c.client(firstOnly, noPolls).finder.ask(patient(t))
+	require.NoError(t, err)
+	require.NotNil(t, r.master)
+
+	r, err = c.client(firstOnly, func(cfg *Config) { cfg.FixedNodes = true }).finder.ask(patient(t))
+	require.NoError(t, err)
+	require.Nil(t, r.master)
+}
+
+func TestMembers_AMasterAtAnotherAddress(t *testing.T) {
+	for _, taken := range []bool{false, true} { // its old address, by another node
+		c := newCluster(t, "a", "b", "c")
+		c.elect(1, c.nodes[1], c.nodes[0])
+		if !taken {
+			c.nodes[2].stop()
+		}
+		cl := c.client(noPolls, func(cfg *Config) { cfg.Nodes = []Node{cfg.Nodes[0], {"b", cfg.Nodes[2].Addresses}} })
+		require.NoError(t, cl.Set(patient(t), "k", nil))
+	}
+}
+
+func TestMembers_AnIdleClientOutlivesAllNodes(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	c.elect(1, c.nodes[0])
+	cl := c.client(firstOnly, fastPolls)
+	require.NoError(t, cl.Set(patient(t), "k", nil))
+	for i := range uint64(2) {
+		c.elect(i+2, c.nodes[i+1])
+		cl.awaitMembers(t, i+2)
+		c.nodes[i].stop()
+	}
+	require.NoError(t, cl.Set(patient(t), "k", nil))
+	require.Nil(t, cl.directory.named("b"), "what was learned is forgotten again")
+	require.Equal(t, "c", cl.directory.readers()[0].name, "a node that has left is read from last")
+}
+
+func TestMembers_NoRoundWaitsForAMachineThatWasReplaced(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	c.elect(1, c.nodes[1])
+	c.set(func() { c.master = "" })
+	cl := c.client(noPolls, func(cfg *Config) {
+		cfg.DialTimeout = time.Hour
+		cfg.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if address == cfg.Nodes[0].Addresses[0] {
+				<-ctx.Done()
+			}
+			return new(net.Dialer).DialContext(ctx, network, address)
+		}
+	})
+	_, err := cl.finder.ask(patient(t))
+	require.NoError(t, err)
+}
+
+func TestMembers_WhatIsOlderOrForeignIsNotBelieved(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	d := &c.client(firstOnly).directory
+	d.take(membership(5, c.nodes[1]))
+	foreign := membership(9, c.nodes[0])
+	foreign.Cluster = "00000001"
+	for _, m := range []*Membership{membership(4, c.nodes[0]), membership(6), foreign} {
+		d.take(m)
+		require.NotNil(t, d.named("b"))
+	}
+	foreign.Serving = true
+	d.take(foreign)
+	require.Nil(t, d.named("b"))
+}
+
+func TestMembers_AnOldServerIsAskedOnce(t *testing.T) {
+	c := newCluster(t, "a")
+	cl := c.client()
+	for range 3 {
+		cl.directory.refresh(cl.directory.named("a"))
+	}
+	c.set(func() { require.Equal(t, 1, c.nodes[0].asked) })
+	require.NoError(t, cl.Set(patient(t), "k", nil))
+	_, err := cl.Members(patient(t), "a")
+	require.ErrorIs(t, err, ErrRefused)
+}
+
+func TestMembers_BadAnswersAreRefused(t *testing.T) {
+	for _, text := range []string{"", "[]", `{"members":[` + strings.Repeat("{},", maxMembers) + "{}]}", strings.Repeat(" ", maxMembersBytes) + "{}"} {
+		_, err := decodeMembers([]byte(text))
+		require.Error(t, err)
+	}
+}
