@@ -47,6 +47,7 @@ func startAdmin(s *Server, l net.Listener) {
 	mux.HandleFunc("GET /statusz", a.statusz)
 	mux.HandleFunc("POST /handover", a.ordered(a.handOver))
 	mux.HandleFunc("POST /locality", a.ordered(a.locality))
+	mux.HandleFunc("POST /members", a.ordered(a.members))
 	mux.HandleFunc("GET /debug/pprof/", a.profile(pprof.Index))
 	mux.HandleFunc("GET /debug/pprof/profile", a.profile(pprof.Profile))
 	silence := s.cfg.Limits.silence()

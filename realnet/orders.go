@@ -66,6 +66,12 @@ func (s *Server) waive(datacentre string, waived bool, done func(error)) {
 	s.order(done, func(r *replica.Replica, now core.Instant, tag any) { r.Waive(now, datacentre, waived, tag) })
 }
 
+// changeMembers gives an order about members, or asks how far it is: a *replica.Pending says
+// that it is to be repeated.
+func (s *Server) changeMembers(o core.Order, done func(error)) {
+	s.order(done, func(r *replica.Replica, now core.Instant, tag any) { r.ChangeMembers(now, o, tag) })
+}
+
 // checkpoint writes what is applied to the store's pages.
 func (s *Server) checkpoint(done func(error)) {
 	s.order(done, func(r *replica.Replica, _ core.Instant, tag any) { r.Checkpoint(tag) })

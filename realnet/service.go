@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
 // backend is what the client service asks of the node; Server is the real one.
@@ -42,7 +44,8 @@ type service struct {
 	backend   backend
 	cluster   string
 	node      string
-	singleton bool // the only voter: no other node can be the master
+	singleton func() bool // it is the only voter: no other node can be the master
+	members   func() client.Membership
 	readonly  bool // updates are refused, reads need no master
 	witness   bool // there is no data to read
 	functions command.Functions
@@ -89,15 +92,17 @@ const operatorPlaces = 32
 func startService(s *Server, ls []net.Listener) *service {
 	v := &service{backend: s, cluster: s.cfg.ClusterID, node: s.cfg.Name, functions: command.Functions(s.cfg.Functions),
 		readonly: s.cfg.ReadOnly, witness: s.cfg.Nodes[s.cfg.self()].Witness, limits: s.cfg.Limits, log: s.cfg.Log, listeners: ls}
-	voters := 0
-	for _, n := range s.cfg.Nodes {
-		if !n.Learner {
-			voters++
-		}
-	}
-	v.singleton = voters == 1
+	v.singleton, v.members = s.singleton, s.membership
 	v.start()
 	return v
+}
+
+// singleton reports whether this node is the only voter; before there is a cluster, by its file.
+func (s *Server) singleton() bool {
+	if voters := s.loop.published.Load().Members.Voters; len(voters) > 0 {
+		return len(voters) == 1 && voters[0].Name == s.cfg.Name
+	}
+	return !slices.ContainsFunc(s.cfg.Nodes, func(n Node) bool { return !n.Learner && n.Name != s.cfg.Name })
 }
 
 func (v *service) start() {

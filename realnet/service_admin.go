@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"encoding/json"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -105,7 +106,7 @@ var buildInfo = sync.OnceValue(func() string {
 		command.Quote(at), command.Quote(runtime.Version()+" "+runtime.GOOS+" "+runtime.GOARCH))
 })
 
-// userHook refuses: there are no hooks, only the gate before them.
+// userHook tells the members: there is no other hook.
 func (s *session) userHook(r *wire.Request) bool {
 	switch r.Consistency.Strictness {
 	case wire.Consistent:
@@ -118,14 +119,22 @@ func (s *session) userHook(r *wire.Request) bool {
 		}
 	default:
 	}
-	return s.fail(command.CodeUserHookNotFound, r.Name)
+	if r.Name != wire.HookMembers {
+		return s.fail(command.CodeUserHookNotFound, r.Name)
+	}
+	text, err := json.Marshal(s.service.members())
+	if err != nil {
+		return s.failWith(err)
+	}
+	s.out = wire.AppendString(wire.AppendOK(s.out), text)
+	return true
 }
 
 // dropMaster lets a master hand over, or step down if nobody takes over; on another
 // node it does nothing.
 func (s *session) dropMaster() bool {
 	v := s.service
-	if v.singleton {
+	if v.singleton() {
 		return s.fail(command.CodeNotSupported, wire.MsgSingleton)
 	}
 	if err, alive := s.await(v.backend.dropMaster); !alive {

@@ -69,7 +69,7 @@ func (c *caretaker) backup(over <-chan struct{}) (int64, io.ReadCloser, error) {
 
 func (c *caretaker) connect(edit func(v *service)) *speaker {
 	return connect(c.t, c.desk.serve(func(v *service) {
-		v.backend, v.singleton = c, false
+		v.backend, v.singleton = c, oneOfMany
 		if edit != nil {
 			edit(v)
 		}

@@ -86,7 +86,7 @@ func (s *session) failWith(err error) bool {
 // gate reports whether this node takes updates and consistent reads; if not, the
 // name is the master's.
 func (v *service) gate() (name string, ok bool) {
-	if v.singleton {
+	if v.singleton() {
 		return "", true
 	}
 	st := v.backend.status()

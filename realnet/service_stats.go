@@ -64,7 +64,7 @@ func (v *service) statistics() wire.Field {
 	fields = append(fields, all.field("op_info"))
 	fields = append(fields, memoryFields()...)
 	nodes := wire.List("node_is") // a node that is alone witnesses nobody
-	if !v.singleton {
+	if !v.singleton() {
 		nodes = wire.List("node_is", wire.Int64(v.node, int64(st.Applied)))
 	}
 	return wire.List("arakoon_stats", append(fields, nodes)...)

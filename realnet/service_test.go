@@ -132,7 +132,7 @@ func (d *desk) answer(calls []*call, err error) {
 // serve runs a service on the desk.
 func (d *desk) serve(edit func(v *service)) net.Addr {
 	l := localListener(d.t, "127.0.0.1:0")
-	v := &service{backend: d, cluster: "ricky", node: "n0", singleton: true, log: slog.New(slog.DiscardHandler), listeners: []net.Listener{l}}
+	v := &service{backend: d, cluster: "ricky", node: "n0", singleton: onlyVoter, log: slog.New(slog.DiscardHandler), listeners: []net.Listener{l}}
 	v.limits.setDefaults()
 	if edit != nil {
 		edit(v)
@@ -256,7 +256,7 @@ func (c *countingConn) Write(b []byte) (int, error) {
 func TestService_AnswersOfABatchLeaveInOneWrite(t *testing.T) {
 	d := newDesk(t)
 	d.hold = true
-	v := &service{backend: d, cluster: "ricky", node: "n0", singleton: true, log: slog.New(slog.DiscardHandler)}
+	v := &service{backend: d, cluster: "ricky", node: "n0", singleton: onlyVoter, log: slog.New(slog.DiscardHandler)}
 	v.limits.setDefaults()
 	v.start()
 	l := localListener(t, "127.0.0.1:0")
@@ -453,7 +453,7 @@ func TestService_LargeAnswersStream(t *testing.T) {
 func TestService_NotTheMaster(t *testing.T) {
 	const elsewhere, nobody = "04000000090000006172616b6f6f6e5f31", "04000000040000004e6f6e65"
 	d := newDesk(t)
-	addr := d.serve(func(v *service) { v.singleton = false })
+	addr := d.serve(func(v *service) { v.singleton = oneOfMany })
 	for _, tc := range []struct {
 		master  string
 		request []byte
@@ -489,7 +489,7 @@ func TestService_ReadsWaitForALease(t *testing.T) {
 	view := d.view()
 	d.hold = true
 	d.slave = &replica.Status{Name: "n0", Role: core.RoleMaster}
-	addr := d.serve(func(v *service) { v.singleton = false })
+	addr := d.serve(func(v *service) { v.singleton = oneOfMany })
 	p := connect(t, addr)
 	p.say(get("a"), get("b"))
 	calls := d.waitHeld(1)
@@ -668,3 +668,6 @@ func TestService_HalfSentRequestsHoldUpNobody(t *testing.T) {
 	require.Positive(t, ended)
 	require.Less(t, ended, 5, "only as many end as others need room")
 }
+
+func onlyVoter() bool { return true }
+func oneOfMany() bool { return false }

@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
 // APIVersion stands in every answer of the admin port; it changes when a field
@@ -74,8 +75,7 @@ type StatusPage struct {
 	DigestsCompared uint64 `json:"digests_compared"`
 	Divergence      string `json:"divergence,omitempty"`
 	Diverged        uint64 `json:"diverged"`
-	// Differences between the configuration file and what the cluster goes by.
-	Differences []string `json:"differences"`
+	MembersPage
 
 	// The state machine, at instance At: equal on two nodes with equal At.
 	At            uint64 `json:"at"`
@@ -88,6 +88,18 @@ type StatusPage struct {
 	Counters map[string]uint64 `json:"counters"` // since the start
 	Refused  map[string]uint64 `json:"refused"`  // foreign input by reason
 	Peers    map[string]uint64 `json:"peer_transport"`
+}
+
+// MembersPage tells of the members.
+type MembersPage struct {
+	Membership client.Membership `json:"membership"`
+	// Differences between the configuration file and what the cluster goes by.
+	Differences []string `json:"differences"`
+}
+
+// membership describes the members as this node knows them now.
+func (s *Server) membership() client.Membership {
+	return describeMembers(&s.cfg, s.loop.published.Load(), s.peers.connected)
 }
 
 // LogPage describes the transaction log.
@@ -220,6 +232,7 @@ func (s *Server) briefPage() StatusPage {
 	v := s.votes(&st)
 	p.Vote, p.VotesLeft, p.VotesNeeded, p.Votes = st.Vote.String(), v.Left, v.Needed, v.String()
 	p.protocol(&st.Protocol)
+	p.Membership = describeMembers(&s.cfg, &st, s.peers.connected)
 	for _, peer := range s.peers.all() {
 		if peer.connected() {
 			p.Connected = append(p.Connected, peer.name)

@@ -73,7 +73,7 @@ func (a *app) pingVerb() *cobra.Command {
 		Example: `  arakoon ping
   arakoon ping arakoon_1 --timeout 1s`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, cfg *ini.Config) error {
+			return a.withMembers(cmd.Context(), args, func(ctx context.Context, c *client.Client, cfg *ini.Config) error {
 				if len(args) == 0 {
 					args = cfg.Names()
 				}
@@ -141,14 +141,15 @@ func (a *app) statusVerb() *cobra.Command {
 		Use:   "status",
 		Short: "print what every node says about itself",
 		Long: `Print role, master, progress and content digest of every node: from its admin
-listener if that can be reached, else what the client port tells.
+listener if that can be reached, else what the client port tells. The nodes are the
+cluster's members; a warning says where the configuration differs.
 Two nodes with the same AT must show the same DIGEST; it is left out where it would take
 long: more than 100,000 keys, or 64 MiB. Without a serving master the exit code is 5.`,
 		Example: `  arakoon status
   arakoon status --output json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, cfg *ini.Config) error {
+			return a.withMembers(cmd.Context(), nil, func(ctx context.Context, c *client.Client, cfg *ini.Config) error {
 				nodes, err := chosenNodes(cfg, nil)
 				if err != nil {
 					return err

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
@@ -56,7 +57,7 @@ func exitCode(err error) int {
 		return exitAssertion
 	case errors.Is(err, client.ErrLimit):
 		return exitLimit
-	case errors.Is(err, client.ErrOutcomeUnknown):
+	case errors.Is(err, client.ErrOutcomeUnknown), errors.As(err, new(*members.Unfinished)):
 		return exitUnknown
 	case errors.Is(err, client.ErrNoMaster), errors.Is(err, client.ErrUnavailable), errors.Is(err, client.ErrStale),
 		errors.Is(err, adminport.ErrOwnMachine):

@@ -49,7 +49,7 @@ func (a *app) localityShowVerb() *cobra.Command {
   arakoon cluster locality show -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, cfg *ini.Config) error {
+			return a.withMembers(cmd.Context(), nil, func(ctx context.Context, c *client.Client, cfg *ini.Config) error {
 				nodes, err := chosenNodes(cfg, nil)
 				if err != nil {
 					return err
@@ -119,7 +119,7 @@ put on the record: in the log, in the nodes' own logs and in their status.`
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "don't ask")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		cfg, err := a.clientConfig()
+		cfg, err := a.memberConfig(cmd.Context())
 		if err != nil {
 			return err
 		}

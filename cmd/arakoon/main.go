@@ -105,3 +105,10 @@ func (a *app) warn(warnings []ini.Warning) {
 		fmt.Fprintln(a.err, "warning: "+w.String())
 	}
 }
+
+// advise prints what is left to do.
+func (a *app) advise(warnings []string) {
+	for _, w := range warnings {
+		fmt.Fprintln(a.err, "warning: "+w)
+	}
+}

@@ -31,7 +31,7 @@ func (a *app) masterVerb() *cobra.Command {
 }
 
 func (a *app) dropMaster(ctx context.Context, args []string) error {
-	return a.withClient(ctx, func(ctx context.Context, c *client.Client, _ *ini.Config) error {
+	return a.withMembers(ctx, args, func(ctx context.Context, c *client.Client, _ *ini.Config) error {
 		node := ""
 		if len(args) > 0 {
 			node = args[0]
@@ -49,7 +49,7 @@ nothing changes and the reason is told. It goes through the admin port of the ma
 		Example: "  arakoon master move arakoon_1",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			cfg, n, err := a.oneNode(args[0])
+			cfg, n, err := a.oneNode(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}

@@ -33,7 +33,7 @@ whose admin port can't be reached from here there is less to tell. With --watch 
   arakoon node status arakoon_1 --watch
   arakoon node status -o json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withConnection(func(c *client.Client, cfg *ini.Config) error {
+			return a.withMembers(cmd.Context(), args, func(_ context.Context, c *client.Client, cfg *ini.Config) error {
 				nodes, err := chosenNodes(cfg, args)
 				if err != nil {
 					return err

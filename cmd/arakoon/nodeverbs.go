@@ -29,8 +29,8 @@ func (a *app) nodeVerb() *cobra.Command {
 }
 
 // oneNode finds a node by its name.
-func (a *app) oneNode(name string) (*ini.Config, *ini.Node, error) {
-	cfg, err := a.clientConfig()
+func (a *app) oneNode(ctx context.Context, name string) (*ini.Config, *ini.Node, error) {
+	cfg, err := a.memberConfig(ctx, name)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -44,7 +44,7 @@ func (a *app) oneNode(name string) (*ini.Config, *ini.Node, error) {
 // withNode runs f with a connection to a node's client port. The time-out is for the node
 // to say that it is there; the work that is asked for takes as long as it takes.
 func (a *app) withNode(ctx context.Context, name string, f func(r *remote) error) error {
-	cfg, n, err := a.oneNode(name)
+	cfg, n, err := a.oneNode(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ print its checks. A node that isn't ready, or isn't there, ends with exit code 5
   arakoon node health arakoon_0 --exclude lag`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			cfg, n, err := a.oneNode(args[0])
+			cfg, n, err := a.oneNode(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}

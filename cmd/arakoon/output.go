@@ -21,6 +21,7 @@ const (
 	outputPlain = "plain"
 	outputJSON  = "json"
 	outputJSONL = "jsonl" // lists: one object per line
+	outputINI   = "ini"   // of a verb that has it as its annotation "output"
 )
 
 // apiVersion stands in every JSON answer; it changes when a field does.

@@ -29,7 +29,7 @@ Which cluster: ` + "`--config FILE`" + ` (or ` + "`ARAKOON_CONFIG`" + `), or ` +
 | 3 | the key is absent |
 | 4 | an assertion failed, a value was not the expected one; nothing was changed |
 | 5 | no master, or nobody answers; nothing was changed |
-| 6 | the outcome of the update is unknown: read before you repeat it |
+| 6 | the outcome of the update is unknown: read before you repeat it. Of a change of members: it is still under way |
 | 8 | a limit is exceeded; nothing was changed |
 | 9 | an integrity problem was found: damage in a store or a log |
 | 43, 44, 46, 47 | server: directory of the log, home, directory of compressed segments, directory of a witness's tree: missing or not writable |

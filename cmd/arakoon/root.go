@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
@@ -70,7 +72,7 @@ arakoon -help lists them.`,
   arakoon --config cluster.ini get colour`,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
-		PersistentPreRunE: func(*cobra.Command, []string) error { return a.checkFlags() },
+		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return a.checkFlags(c) },
 	}
 	root.SetIn(a.in)
 	root.SetOut(a.out)
@@ -88,7 +90,7 @@ arakoon -help lists them.`,
 	root.AddCommand(a.devVerb(), a.serverVerb())
 	root.AddCommand(a.dataVerbs()...)
 	root.AddCommand(a.clusterVerbs()...)
-	root.AddCommand(a.clusterVerb(), a.masterVerb(), a.nodeVerb(), a.storeVerb(), a.logVerb(), a.versionVerb())
+	root.AddCommand(a.clusterVerb(), a.masterVerb(), a.memberVerb(), a.nodeVerb(), a.storeVerb(), a.logVerb(), a.versionVerb())
 	parents(root)
 	a.noteRuns(root)
 	return root
@@ -136,9 +138,9 @@ func (a *app) noteRuns(c *cobra.Command) {
 	}
 }
 
-func (a *app) checkFlags() error {
+func (a *app) checkFlags(c *cobra.Command) error {
 	switch a.flags.output {
-	case outputTable, outputPlain, outputJSON, outputJSONL:
+	case outputTable, outputPlain, outputJSON, outputJSONL, cmp.Or(c.Annotations["output"], outputTable):
 	default:
 		return fmt.Errorf("--output %s: choose table, plain, json or jsonl; into a file: > FILE", a.flags.output)
 	}
@@ -222,10 +224,47 @@ func (a *app) withConnection(f func(c *client.Client, cfg *ini.Config) error) er
 	if err != nil {
 		return err
 	}
+	return a.connected(cfg, f)
+}
+
+func (a *app) connected(cfg *ini.Config, f func(c *client.Client, cfg *ini.Config) error) error {
 	c, err := a.newClient(cfg)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = c.Close() }() // the answer is there already
 	return f(c, cfg)
+}
+
+// survey asks the nodes of the configuration for the members.
+func (a *app) survey(ctx context.Context) (*ini.Config, *members.Survey, error) {
+	file, err := a.clientConfig()
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
+	defer cancel()
+	return file, members.Take(ctx, file), nil
+}
+
+// memberConfig is clientConfig for verbs that talk to certain nodes: it has the members where the
+// cluster knows them, and the named nodes of the file in any case.
+func (a *app) memberConfig(ctx context.Context, named ...string) (*ini.Config, error) {
+	_, s, err := a.survey(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s.Config(named...), nil
+}
+
+// withMembers is withClient with that configuration; then it tells where the file differs.
+func (a *app) withMembers(ctx context.Context, named []string, f func(ctx context.Context, c *client.Client, cfg *ini.Config) error) error {
+	_, s, err := a.survey(ctx)
+	if err != nil {
+		return err
+	}
+	defer a.advise(s.Warnings())
+	ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
+	defer cancel()
+	return a.connected(s.Config(named...), func(c *client.Client, cfg *ini.Config) error { return f(ctx, c, cfg) })
 }

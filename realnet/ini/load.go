@@ -12,7 +12,7 @@ import (
 // Load reads a server's configuration: a path, or a file:// URL. The warnings
 // name everything in the file that has no effect; they are in the file's order.
 func Load(location string) (*Config, []Warning, error) {
-	f, err := open(location)
+	f, err := Open(location)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -25,7 +25,7 @@ func Load(location string) (*Config, []Warning, error) {
 // addresses, client and admin ports. A server's file is a valid client's file. It warns
 // about misspelt names only.
 func LoadClient(location string) (*Config, []Warning, error) {
-	f, err := open(location)
+	f, err := Open(location)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -49,7 +49,8 @@ func LocalPath(location string) (string, error) {
 	return "", &Error{File: location, Cause: "unknown protocol:" + scheme, Next: "give the path of a local file", Code: ExitConfig}
 }
 
-func open(location string) (*File, error) {
+// Open parses a file, and judges nothing of what it says.
+func Open(location string) (*File, error) {
 	path, err := LocalPath(location)
 	if err != nil {
 		return nil, err

@@ -68,7 +68,7 @@ type Option struct {
 
 // Options is the table of all options that may stand in a file.
 var Options = []Option{
-	{Place: PlaceGlobal, Key: "cluster", Type: TypeList, Default: "required", Meaning: "names of the voters; each has a section of its name"},
+	{Place: PlaceGlobal, Key: "cluster", Type: TypeList, Default: "required", Meaning: "names of the voters that found the cluster, later of those to ask first; each has a section of its name"},
 	{Place: PlaceGlobal, Key: "cluster_id", Type: TypeString, Default: "required", Meaning: "name of the cluster; clients and peers with another one are refused"},
 	{Place: PlaceGlobal, Key: "cluster_incarnation", Type: TypeString, Meaning: "which cluster of that name, as `arakoon status` prints it. A node with it never founds a cluster and joins only this one: disks that aren't mounted can't look like an empty database", Ours: true},
 	{Place: PlaceGlobal, Key: "lease_period", Type: TypeInt, Default: "10", Meaning: "seconds that a master's lease lasts; all timers follow from it"},
@@ -119,8 +119,8 @@ var Options = []Option{
 	{Place: PlaceNode, Key: "log_dir", Type: TypeString, Default: "home", Meaning: "directory of `NODE.log`; must exist"},
 	{Place: PlaceNode, Key: "log_level", Type: TypeString, Default: "required", Meaning: "debug, info, notice, warning, error or fatal; anything else means debug"},
 	{Place: PlaceNode, Key: "log_sinks", Type: TypeList, Default: "log_dir/NODE.log", Meaning: "where log lines go: a path, `file://…` or `console:`; others are skipped with a warning"},
-	{Place: PlaceNode, Key: "learner", Type: TypeBool, Default: "false", Meaning: "follows the log and never votes; such a node isn't in `cluster`, and may come and go"},
-	{Place: PlaceNode, Key: "datacentre", Type: TypeString, Meaning: "where the node stands; recorded when the cluster is made; required of voters under `quorum_rule = locality`", Ours: true},
+	{Place: PlaceNode, Key: "learner", Type: TypeBool, Default: "false", Meaning: "follows the log and doesn't vote, unless `arakoon member` gives it a vote; such a node isn't in `cluster`"},
+	{Place: PlaceNode, Key: "datacentre", Type: TypeString, Meaning: "where the node stands; recorded when it becomes a member; required of voters under `quorum_rule = locality`", Ours: true},
 	{Place: PlaceNode, Key: "witness", Type: TypeBool, Default: "false", Meaning: "votes and keeps the log, serves no data and never becomes master"},
 	{Place: PlaceNode, Key: "tlx_dir", Type: TypeString, Default: "tlog_dir", Meaning: "directory of compressed segments, `NNN.tlx`; must exist"},
 	{Place: PlaceNode, Key: "tlf_dir", Type: TypeString, Default: "tlog_dir", Meaning: "older name of `tlx_dir`, which counts before it"},

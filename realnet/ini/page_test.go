@@ -40,6 +40,10 @@ change there: ` + "`go test ./realnet/ini -rewrite`" + `.)
     home = /var/lib/arakoon
     log_level = info
 
+The file founds the cluster. From then on the log has the members and their addresses; a node
+whose file differs says so, and starts all the same. Only its own address it takes from the file,
+and tells the others. See [Members come and go](operations.md#members-come-and-go).
+
 ## The dialect
 
 * A line with ` + "`#`" + ` in column 1 is a comment; an indented one is an error. What

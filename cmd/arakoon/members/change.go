@@ -1,0 +1,247 @@
+package members
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/ini"
+)
+
+// repeatEvery is how often an order is given again until it is done.
+const repeatEvery = 50 * time.Millisecond
+
+// Changer changes the members of the cluster of a file.
+type Changer struct {
+	File     *ini.Config
+	Patience time.Duration     // how long the cluster may be without a master
+	Progress func(line string) // hears what an order waits for
+
+	known  *ini.Config        // the nodes as last surveyed: those of File may all leave
+	master *ini.Node          // nil: to be found
+	last   *client.Membership // the newest that was heard
+}
+
+// Prepare finds the master and checks the nodes that are to join. It changes nothing.
+func (c *Changer) Prepare(ctx context.Context, newcomers []*ini.Node) error {
+	known := *c.File // without the newcomers, which may have founded a cluster of their own
+	known.Nodes = slices.DeleteFunc(slices.Clone(known.Nodes), func(n ini.Node) bool { return slices.Contains(newcomers, c.File.Node(n.Name)) })
+	if c.known = &known; len(known.Nodes) == 0 {
+		c.known = c.File
+	}
+	if err := c.findMaster(ctx); err != nil {
+		return err
+	}
+	for _, n := range newcomers {
+		if m := c.last.Find(n.Name); m != nil && m.Voter {
+			continue // the master will say so
+		}
+		if err := c.checkNewcomer(ctx, n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Members returns the membership as the master last told it.
+func (c *Changer) Members() *client.Membership { return c.last }
+
+// Warnings returns what is left to do about files.
+func (c *Changer) Warnings(ctx context.Context) []string { return Take(ctx, c.File).Warnings() }
+
+// findMaster returns when a master has told of the members.
+func (c *Changer) findMaster(ctx context.Context) error {
+	if c.master != nil {
+		if m := ask(ctx, c.File.ClusterID, c.master).says; m != nil && leads(m) && m.Cluster == c.last.Cluster {
+			c.last = m
+			return nil
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Patience)
+	defer cancel()
+	err := c.survey(ctx)
+	for (errors.Is(err, client.ErrNoMaster) || errors.Is(err, client.ErrUnavailable)) && pause(ctx) == nil {
+		if next := c.survey(ctx); next == nil || !over(ctx) { // one that was cut short tells less
+			err = next
+		}
+	}
+	return err
+}
+
+// leads reports whether a node is master, though it may not serve yet.
+func leads(m *client.Membership) bool { return m.Serving || m.Master == m.Source }
+
+// survey looks for the master once.
+func (c *Changer) survey(ctx context.Context) error {
+	c.master = nil
+	s := Take(ctx, c.known)
+	best, err := s.Best()
+	if err != nil {
+		return err
+	}
+	c.last, c.known = best, s.Config()
+	c.known.Incarnation = best.Cluster
+	for i := range best.Members {
+		if m := &best.Members[i]; m.Voter && errors.Is(s.answers[m.Name].err, ErrOldBuild) {
+			return fmt.Errorf("%s: %w", m.Name, ErrOldBuild)
+		}
+	}
+	if !leads(best) {
+		return noMaster(best)
+	}
+	c.master = s.answers[best.Source].node
+	if m := best.Find(best.Source); m != nil && c.master.AdminPort == 0 { // a client's file has none
+		c.master = new(*c.master)
+		c.master.AdminPort, c.master.AdminIP = m.AdminPort, m.AdminIP
+	}
+	return nil
+}
+
+// noMaster says why there is none.
+func noMaster(m *client.Membership) error {
+	var without []string
+	for i := range m.Members {
+		if v := &m.Members[i]; v.Voter && !v.Votes {
+			without = append(without, v.Name+": "+v.Note)
+		}
+	}
+	if left := m.Voters - len(without); left < m.Needed {
+		return fmt.Errorf("%w: %d of %d vote (%s), and a change of members needs %d: bring back those that are missing",
+			client.ErrNoMaster, left, m.Voters, strings.Join(without, ", "), m.Needed)
+	}
+	return fmt.Errorf("%w, and only a master changes the members", client.ErrNoMaster)
+}
+
+// Do gives an order to whichever node is master, until it is done or refused. If it gives up on
+// an order that may have been taken, the error is an *Unfinished.
+func (c *Changer) Do(ctx context.Context, o core.Order) error {
+	o.Repeated = underWay(&o, c.last)
+	run := &attempt{order: o, heard: time.Now()}
+	for {
+		done, err := c.try(ctx, run)
+		if err == nil && !done {
+			err = pause(ctx)
+		}
+		switch {
+		case done:
+			return nil
+		case err == nil:
+		case run.order.Repeated && !errors.As(err, new(refusal)):
+			return &Unfinished{run.order, run.waits, err}
+		default:
+			return err
+		}
+	}
+}
+
+// attempt is an order on its way.
+type attempt struct {
+	order core.Order
+	waits string    // for what, as last heard
+	heard time.Time // when a master last answered it
+	done  bool      // a master has said so
+}
+
+// refusal is the master's own: it names cause and next command.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+
+// try gives the order once. Done is what the master has said and shows: its status lags a little.
+func (c *Changer) try(ctx context.Context, a *attempt) (done bool, err error) {
+	if err := c.findMaster(ctx); err != nil {
+		return false, err
+	}
+	if a.done && inForce(&a.order, c.last) {
+		return true, nil
+	}
+	state, err := c.post(ctx, &a.order)
+	if err == nil {
+		a.done, a.order.Repeated = state.Done, true
+		c.waits(a, state.Waiting)
+		return false, nil
+	}
+	return c.failed(a, err)
+}
+
+// failed decides what becomes of an order that the master's admin port didn't take.
+func (c *Changer) failed(a *attempt, err error) (done bool, _ error) {
+	var said *adminport.Refusal
+	switch {
+	case errors.Is(err, adminport.ErrOwnMachine), errors.Is(err, adminport.ErrNone):
+		return c.watch(a, err)
+	case !errors.As(err, &said):
+		a.order.Repeated = a.order.Repeated || !unsent(err)
+	case said.Status == http.StatusServiceUnavailable: // it stops, and may have taken it
+		a.order.Repeated = true
+	case said.Text != core.ReasonNotMaster:
+		return false, refusal(said.Text)
+	}
+	if time.Since(a.heard) > c.Patience {
+		return false, err
+	}
+	return false, nil
+}
+
+// watch follows an order by the client port of a master that takes none from here. That is the
+// rule when a master replaces itself: admin ports are open to their own machines only.
+func (c *Changer) watch(a *attempt, closed error) (done bool, err error) {
+	switch o := &a.order; {
+	case o.Repeated && inForce(o, c.last) && c.last.Serving:
+		return true, nil
+	case o.Repeated && (!c.last.Serving || underWay(o, c.last)):
+		if m := c.last.Find(o.Node.Name); m != nil {
+			c.waits(a, m.Note)
+		}
+		return false, nil
+	}
+	return false, fmt.Errorf("the order is for the master: %w", closed)
+}
+
+func (c *Changer) waits(a *attempt, what string) {
+	if a.heard = time.Now(); what != "" {
+		a.waits = what
+		c.Progress(a.order.Node.Name + ": " + what)
+	}
+}
+
+func (c *Changer) post(ctx context.Context, o *core.Order) (state realnet.OrderState, err error) {
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout) // it answers at once, or hangs and will be succeeded
+	defer cancel()
+	body, err := adminport.Ask(ctx, c.File.ClusterID, http.MethodPost, c.master, realnet.OrderPath(o))
+	if err == nil {
+		err = json.Unmarshal(body, &state)
+	}
+	return state, err
+}
+
+// unsent reports whether a request failed before it had a connection.
+func unsent(err error) bool {
+	var op *net.OpError
+	return errors.As(err, &op) && op.Op == "dial"
+}
+
+// over reports whether the context has ended, or is about to: a socket's deadline may come first.
+func over(ctx context.Context) bool {
+	end, limited := ctx.Deadline()
+	return ctx.Err() != nil || limited && !time.Now().Before(end)
+}
+
+func pause(ctx context.Context) error {
+	select {
+	case <-time.After(repeatEvery):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

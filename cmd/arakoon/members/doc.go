@@ -1,0 +1,7 @@
+// Package members is the command line's side of the membership.
+//
+// A configuration file only says where to begin to ask: survey.go finds the members as the
+// cluster knows them, and tells where the file differs. file.go writes a file that doesn't.
+// change.go gives the master an order and follows it to its end, after the checks of
+// newcomer.go.
+package members

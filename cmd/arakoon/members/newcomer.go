@@ -1,0 +1,60 @@
+package members
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/ini"
+)
+
+// startGrace is how long a node that was started a moment ago may take to answer.
+const startGrace = 3 * time.Second
+
+// checkNewcomer refuses a node that would never get its vote, before the log has heard of it.
+func (c *Changer) checkNewcomer(ctx context.Context, n *ini.Node) error {
+	for end := time.Now().Add(min(startGrace, c.Patience/2)); ; {
+		a := ask(ctx, c.File.ClusterID, n)
+		err := unfit(a, c.last.Cluster)
+		starting := a.err != nil && !errors.Is(a.err, ErrOldBuild) || a.err == nil && a.says.Cluster == ""
+		if err == nil || !starting || time.Now().After(end) || pause(ctx) != nil {
+			return err
+		}
+	}
+}
+
+// unfit says why a node can't join a cluster, if it can't.
+func unfit(a answer, cluster string) error {
+	n, m := a.node, a.says
+	switch {
+	case errors.Is(a.err, ErrOldBuild):
+		return fmt.Errorf("%s: %w", n.Name, a.err)
+	case a.err != nil:
+		return fmt.Errorf("%s doesn't answer at %s (%s). Next: on its machine, with cluster_incarnation = %s in the file: arakoon server --node %[1]s",
+			n.Name, where(n), a.err.Error(), cluster)
+	case m.Cluster == "" && m.File.Cluster == "":
+		return fmt.Errorf("%s has found no cluster, and its file lets it found a second one. Next: put cluster_incarnation = %s into [global] there, "+
+			"and start it again", n.Name, cluster)
+	case cmp.Or(m.Cluster, m.File.Cluster) != cluster:
+		return fmt.Errorf("%s is of another cluster, %s. Next: stop it, move the contents of its directories aside, "+
+			"put cluster_incarnation = %s into its file, and start it again", n.Name, cmp.Or(m.Cluster, m.File.Cluster), cluster)
+	}
+	return sameSection(n, &m.File)
+}
+
+// sameSection refuses a node that isn't what the order would put on the record: a witness that
+// counted as a full voter would leave its datacentre without one.
+func sameSection(n *ini.Node, own *client.NodeFile) error {
+	for _, o := range []struct {
+		key         string
+		here, there any
+	}{{"datacentre", n.Datacentre, own.Datacentre}, {"witness", n.Witness, own.Witness}, {"messaging_port", n.MessagingPort, own.MessagingPort}} {
+		if o.here != o.there {
+			return fmt.Errorf("%s runs with %s = %#v, and this file says %#v. Next: give the command the file with which it runs (--config)", n.Name, o.key, o.there, o.here)
+		}
+	}
+	return nil
+}
