@@ -99,7 +99,7 @@ type MembersPage struct {
 
 // membership describes the members as this node knows them now.
 func (s *Server) membership() client.Membership {
-	return describeMembers(&s.cfg, s.loop.published.Load(), s.peers.connected)
+	return describeMembers(&s.cfg, s.loop.published.Load(), s.reaches)
 }
 
 // LogPage describes the transaction log.
@@ -232,7 +232,7 @@ func (s *Server) briefPage() StatusPage {
 	v := s.votes(&st)
 	p.Vote, p.VotesLeft, p.VotesNeeded, p.Votes = st.Vote.String(), v.Left, v.Needed, v.String()
 	p.protocol(&st.Protocol)
-	p.Membership = describeMembers(&s.cfg, &st, s.peers.connected)
+	p.Membership = describeMembers(&s.cfg, &st, s.reaches)
 	for _, peer := range s.peers.all() {
 		if peer.connected() {
 			p.Connected = append(p.Connected, peer.name)

@@ -59,10 +59,13 @@ func (v votes) String() string {
 
 // votes counts the cluster's votes as this node knows them now.
 func (s *Server) votes(st *replica.Status) votes {
-	return countVotes(st, func(name string) bool {
-		p := s.peers.named(name)
-		return p != nil && p.connected()
-	})
+	return countVotes(st, s.reaches)
+}
+
+// reaches reports whether messages can be sent to a node.
+func (s *Server) reaches(name string) bool {
+	p := s.peers.named(name)
+	return p != nil && p.connected()
 }
 
 // voteFailing: a voter of the configuration that has no vote doesn't count for the next

@@ -251,11 +251,11 @@ func (a *app) orderConfig(verb core.Verb, names []string) (file *ini.Config, new
 
 // progressLines returns a function that prints what has changed, at most a line a second.
 func (a *app) progressLines() func(string) {
-	said, at := "", time.Time{}
+	said, at := "", time.Now()
 	return func(line string) {
 		if line != said && time.Since(at) >= time.Second {
 			said, at = line, time.Now()
-			fmt.Fprintln(a.err, "waiting for "+line)
+			fmt.Fprintln(a.err, "waiting: "+line)
 		}
 	}
 }

@@ -125,6 +125,9 @@ func noMaster(m *client.Membership) error {
 // Do gives an order to whichever node is master, until it is done or refused. If it gives up on
 // an order that may have been taken, the error is an *Unfinished.
 func (c *Changer) Do(ctx context.Context, o core.Order) error {
+	if err := unknown(&o, c.last); err != nil {
+		return err
+	}
 	o.Repeated = underWay(&o, c.last)
 	run := &attempt{order: o, heard: time.Now()}
 	for {
@@ -144,15 +147,30 @@ func (c *Changer) Do(ctx context.Context, o core.Order) error {
 	}
 }
 
+// unknown refuses an order about a node that is no member. Repeated, the removal of a misspelt
+// name would be done, and the wrong machine switched off.
+func unknown(o *core.Order, ms *client.Membership) error {
+	switch name := o.Node.Name; {
+	case o.Verb == core.VerbReplace && ms.Find(o.Old) == nil:
+		return refusal(o.Old + " is no member. Next: arakoon member ls")
+	case o.Verb == core.VerbRemove && ms.Find(name) == nil:
+		return refusal(name + " is no member. Next: arakoon member ls")
+	case o.Verb == core.VerbPromote && ms.Find(name) == nil:
+		return refusal(name + " is no member. Next: arakoon member add " + name)
+	}
+	return nil
+}
+
 // attempt is an order on its way.
 type attempt struct {
 	order core.Order
 	waits string    // for what, as last heard
 	heard time.Time // when a master last answered it
+	begun bool      // the log was seen to have it
 	done  bool      // a master has said so
 }
 
-// refusal is the master's own: it names cause and next command.
+// refusal ends an order for good. It names cause and next command.
 type refusal string
 
 func (r refusal) Error() string { return string(r) }
@@ -165,6 +183,10 @@ func (c *Changer) try(ctx context.Context, a *attempt) (done bool, err error) {
 	if a.done && inForce(&a.order, c.last) {
 		return true, nil
 	}
+	if a.begun && c.last.Serving && !underWay(&a.order, c.last) && !inForce(&a.order, c.last) { // to repeat it would undo that
+		return false, refusal("another command has taken the change back. Next: arakoon member ls")
+	}
+	a.begun = a.begun || underWay(&a.order, c.last)
 	state, err := c.post(ctx, &a.order)
 	if err == nil {
 		a.done, a.order.Repeated = state.Done, true
@@ -196,11 +218,12 @@ func (c *Changer) failed(a *attempt, err error) (done bool, _ error) {
 // watch follows an order by the client port of a master that takes none from here. That is the
 // rule when a master replaces itself: admin ports are open to their own machines only.
 func (c *Changer) watch(a *attempt, closed error) (done bool, err error) {
-	switch o := &a.order; {
-	case o.Repeated && inForce(o, c.last) && c.last.Serving:
+	o, m := &a.order, c.last.Find(a.order.Node.Name)
+	switch {
+	case o.Repeated && inForce(o, c.last) && c.last.Serving && (m == nil || m.Voter == m.Votes):
 		return true, nil
-	case o.Repeated && (!c.last.Serving || underWay(o, c.last)):
-		if m := c.last.Find(o.Node.Name); m != nil {
+	case o.Repeated && (!c.last.Serving || underWay(o, c.last) || inForce(o, c.last)):
+		if m != nil {
 			c.waits(a, m.Note)
 		}
 		return false, nil
@@ -210,8 +233,9 @@ func (c *Changer) watch(a *attempt, closed error) (done bool, err error) {
 
 func (c *Changer) waits(a *attempt, what string) {
 	if a.heard = time.Now(); what != "" {
-		a.waits = what
-		c.Progress(a.order.Node.Name + ": " + what)
+		name := a.order.Node.Name + ": "
+		a.waits = strings.TrimPrefix(what, name)
+		c.Progress(name + a.waits)
 	}
 }
 

@@ -5,7 +5,8 @@
 // datacentre holds it durably. So the logs of all voters of one datacentre hold
 // everything that was acknowledged, up to three things that Examine looks for and
 // names as doubts: a voter whose directory is missing, damaged or new; a waiver
-// of that datacentre; a cluster that counts by majority.
+// of that datacentre; a cluster that counts by majority. The voters are those of the
+// log: a datacentre that came later has learned all that was chosen before it voted.
 //
 // # What is proven
 //
@@ -24,5 +25,5 @@
 //
 // The node's own recovery runs over each log, and the node's own store replays
 // the entries, both on a disk that leaves the files as they are (package offline).
-// examine.go reads the nodes, state.go replays.
+// examine.go reads the nodes, state.go replays, doubts.go judges.
 package prove

@@ -50,6 +50,7 @@ type Proof struct {
 	AtBase, AtThrough State
 
 	holders []*holder
+	setting []byte // the newest that is known to be chosen
 }
 
 // Accepted is a value above the base: whether it was chosen isn't known here.
@@ -86,7 +87,9 @@ func (p *Proof) Close() {
 func (p *Proof) Complete() bool { return len(p.Doubts) == 0 }
 
 func (p *Proof) doubt(format string, args ...any) {
-	p.Doubts = append(p.Doubts, fmt.Sprintf(format, args...))
+	if text := fmt.Sprintf(format, args...); !slices.Contains(p.Doubts, text) {
+		p.Doubts = append(p.Doubts, text)
+	}
 }
 
 // holder is a node whose log could be read.
@@ -133,6 +136,7 @@ func (p *Proof) open(o *Options, n *Node) {
 		return
 	}
 	p.holders = append(p.holders, h)
+	p.setting = core.NewestSetting(p.setting, h.opened.Restored.Setting)
 	problem := ""
 	if h.storeProblem != nil {
 		problem = h.storeProblem.Error()
@@ -148,12 +152,11 @@ func (p *Proof) judge(o *Options) error {
 		return fmt.Errorf("no log of datacentre %s can be read: %s", o.Datacentre, p.problems())
 	}
 	p.Rule = genesis.Rule
-	p.judgeVoters(o, genesis, p.holders)
 	above := p.merge(p.holders)
 	if err := p.replay(above); err != nil {
 		return err
 	}
-	p.judgeWaivers(o, p.holders, above)
+	p.judgeSettings(o.Datacentre, genesis, above)
 	return nil
 }
 
@@ -244,41 +247,6 @@ func newestGenesis(holders []*holder) *core.Genesis {
 	return nil
 }
 
-// judgeVoters looks whether the logs at hand are those that count.
-func (p *Proof) judgeVoters(o *Options, g *core.Genesis, holders []*holder) {
-	var here, all core.SeatSet
-	inDatacentre := 0
-	for _, v := range g.Voters {
-		all = all.With(v.Seat)
-		k := slices.IndexFunc(holders, func(h *holder) bool { return h.name == v.Name })
-		present := k >= 0 && holders[k].opened.Incarnation == v.Incarnation
-		if present {
-			here = here.With(v.Seat)
-		}
-		if v.Datacentre != o.Datacentre {
-			continue
-		}
-		inDatacentre++
-		switch {
-		case k < 0:
-			p.doubt("the log of voter %s is not at hand: what only it holds is missing", v.Name)
-		case !present:
-			p.doubt("the log of %s is not that of the voter: it was lost, and this is a new one", v.Name)
-		case holders[k].opened.Ahead:
-			p.doubt("the store of voter %s is ahead of its log, which was lost or replaced", v.Name)
-		case len(holders[k].opened.Restored.Unknown) > 0:
-			p.doubt("the log of voter %s is damaged at or above instance %d", v.Name, holders[k].opened.Restored.Unknown[0].Instance)
-		}
-	}
-	if inDatacentre == 0 {
-		p.doubt("no voter of the cluster is in datacentre %s; there are: %s", o.Datacentre, strings.Join(g.Datacentres(), " "))
-	}
-	// Whoever isn't here may have chosen something among themselves.
-	if missing := all.Len() - here.Len(); p.Rule == core.RuleMajority && missing > all.Len()/2 {
-		p.doubt("the cluster counts by majority (quorum_rule): the %d voters elsewhere can have acknowledged updates without the ones here", missing)
-	}
-}
-
 // merge finds the base and the values above it.
 func (p *Proof) merge(holders []*holder) map[core.Instance]core.Entry {
 	for _, h := range holders {
@@ -311,32 +279,6 @@ func (p *Proof) merge(holders []*holder) map[core.Instance]core.Entry {
 			updates = nil // chosen or not: it changes nothing
 		}
 		p.More = append(p.More, Accepted{e.Instance, e.Ballot, len(updates), held[e.Instance]})
-	}
-}
-
-// judgeWaivers looks whether the datacentre was left out by an operator.
-func (p *Proof) judgeWaivers(o *Options, holders []*holder, above map[core.Instance]core.Entry) {
-	var known core.Setting
-	take := func(b []byte) {
-		if s, err := core.DecodeSetting(b); err == nil && s.At > known.At {
-			known = s
-		}
-	}
-	for _, h := range holders {
-		take(h.opened.Restored.Setting)
-		take(h.store.Setting())
-	}
-	if known.Has(o.Datacentre) {
-		p.doubt("datacentre %s is waived, as of instance %d: updates were acknowledged without it since", o.Datacentre, known.At)
-		return
-	}
-	for i := p.Base + 1; i <= p.Through; i++ {
-		if w, err := above[i].Value.Waiver(); err == nil {
-			known = known.After(i, w)
-		}
-	}
-	if known.Has(o.Datacentre) {
-		p.doubt("a waiver of datacentre %s was proposed, up to instance %d: if it was chosen, updates may have been acknowledged without it", o.Datacentre, known.At)
 	}
 }
 

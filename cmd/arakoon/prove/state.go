@@ -74,6 +74,7 @@ func (p *Proof) run(store *kvstore.Store, order []*holder, above map[core.Instan
 			}
 		}
 	}
+	p.setting = core.NewestSetting(p.setting, store.Setting())
 	var err error
 	if p.AtBase, err = stateOf(store); err != nil {
 		return err

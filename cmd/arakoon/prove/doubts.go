@@ -1,0 +1,90 @@
+package prove
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// judgeSettings looks at all voters and waivers under which an update above the base may have
+// been acknowledged. A change of voters counts as soon as it is accepted here: the others reach
+// its boundary by a majority, and may have gone on behind it without this datacentre.
+func (p *Proof) judgeSettings(dc string, g *core.Genesis, above map[core.Instance]core.Entry) {
+	chosen := decoded(p.setting)
+	if m := chosen.Members; m.Change.From != 0 && p.Base >= m.At+core.Instance(g.Alpha) {
+		chosen = changed(chosen) // only no-ops are left before the boundary
+	}
+	p.judgeVoters(dc, g, chosen.Members)
+	p.judgeVoters(dc, g, changed(chosen).Members)
+	setting := p.setting
+	for i := p.Base + 1; i <= p.Through; i++ {
+		setting = core.SettingAfter(setting, i, above[i].Value)
+		p.judgeVoters(dc, g, changed(decoded(setting)).Members)
+	}
+	switch last := decoded(setting); {
+	case chosen.Has(dc):
+		p.doubt("datacentre %s is waived, as of instance %d: updates were acknowledged without it since", dc, chosen.At)
+	case last.At > chosen.At && last.Has(dc):
+		p.doubt("a waiver of datacentre %s was proposed, up to instance %d: if it was chosen, updates may have been acknowledged without it", dc, last.At)
+	}
+}
+
+func decoded(setting []byte) core.Setting {
+	s, _ := core.DecodeSetting(setting) // NewestSetting and SettingAfter give none that can't be read
+	return s
+}
+
+// changed returns a setting as it is behind the boundary of its change, if it has one.
+func changed(s core.Setting) core.Setting { return s.InForce(s.Members.Change.From) }
+
+// judgeVoters looks whether the logs at hand are those that count under a membership.
+func (p *Proof) judgeVoters(dc string, g *core.Genesis, m core.Membership) {
+	if len(m.Voters) == 0 {
+		m = g.Membership()
+	}
+	missing := 0
+	for i := range m.Voters {
+		v := &m.Voters[i]
+		h := p.holder(v.Name)
+		if h == nil || h.opened.Incarnation != v.Incarnation {
+			missing++
+		}
+		if v.Datacentre == dc {
+			p.judgeLog(g, v, h)
+		}
+	}
+	if !slices.ContainsFunc(m.Voters, func(v core.Member) bool { return v.Datacentre == dc }) {
+		p.doubt("no voter of the cluster is in datacentre %s, as of instance %d; there are: %s", dc, m.Epoch, strings.Join(m.Datacentres(), " "))
+	}
+	// Those that aren't here may have chosen something among themselves.
+	if p.Rule == core.RuleMajority && missing > len(m.Voters)/2 {
+		p.doubt("the cluster counts by majority (quorum_rule): the %d voters elsewhere can have acknowledged updates without the ones here", missing)
+	}
+}
+
+// holder returns the node of that name; nil if its log isn't at hand.
+func (p *Proof) holder(name string) *holder {
+	if k := slices.IndexFunc(p.holders, func(h *holder) bool { return h.name == name }); k >= 0 {
+		return p.holders[k]
+	}
+	return nil
+}
+
+// judgeLog looks whether h has all that a voter accepted.
+func (p *Proof) judgeLog(g *core.Genesis, v *core.Member, h *holder) {
+	if h == nil {
+		p.doubt("the log of voter %s is not at hand: what only it holds is missing", v.Name)
+		return
+	}
+	switch r := &h.opened.Restored; {
+	case h.opened.Incarnation != v.Incarnation:
+		p.doubt("the log of %s is not that of the voter: it was lost, and this is a new one", v.Name)
+	case h.opened.Ahead:
+		p.doubt("the store of voter %s is ahead of its log, which was lost or replaced", v.Name)
+	case r.Forgotten && v.ID <= max(r.ForgottenID, g.Membership().LastID):
+		p.doubt("the log of voter %s is an older copy of itself: what it accepted later is missing", v.Name)
+	case len(r.Unknown) > 0:
+		p.doubt("the log of voter %s is damaged at or above instance %d", v.Name, r.Unknown[0].Instance)
+	}
+}
