@@ -124,6 +124,13 @@ upgrade: ## builds replaced node by node under load: the version before by this 
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
 	@bin/arakoon-lab torture --upgrade $(UPGRADE)
 
+.PHONY: heal members
+heal: ## 20 disks, logs or stores lost under load: each node votes again by itself (HEAL="--rounds 4 --control=false")
+members: ## under load: all machines replaced; 1, 3, 5, 3 voters; a datacentre moved (MEMBERS="--only grow")
+heal members:
+	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
+	@bin/arakoon-lab $@ $($(shell echo $@ | tr a-z A-Z))
+
 .PHONY: outside
 outside: ## incidents that were reported of other databases: small disks, unplugged machines (root; OUTSIDE=-test.run=NAME)
 	@$(GO) test -c -tags outside -o bin/outside ./cmd/arakoon-lab/outside
@@ -259,7 +266,7 @@ status: ## runs targets and writes their last lines into docs/status.md (WHAT='d
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
 NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds test-planted tla tla-traces oracle hunt-planted power treecrash \
-	mutants torture "torture TINY=1" upgrade attack attack-planted outside bigstore catchup handover steady sites fuzz
+	mutants torture "torture TINY=1" upgrade heal members attack attack-planted outside bigstore catchup handover steady sites fuzz
 
 .PHONY: ci
 ci: ## what continuous integration runs

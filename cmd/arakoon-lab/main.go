@@ -1,5 +1,5 @@
 // Command arakoon-lab tries arakoon as others meet it: real processes on loopback, under
-// load, killed, attacked, measured. Each verb is a package of its own, whose comment says
+// load, killed, attacked, measured. Each verb has a package, whose comment says
 // what it does and what its last line means; package lab is what they share. Package
 // outside isn't a verb, but tests (make outside).
 //
@@ -33,6 +33,8 @@ type verb struct {
 var verbs = []verb{
 	{"attack", "hostile clients and peers, beside clients that must not notice", attack.Run},
 	{"golden", "the OCaml Arakoon's recorded traffic, answered byte for byte", golden.Run},
+	{"heal", "disks lost under load, one after the other: each node votes again by itself", torture.Heal},
+	{"members", "machines added, removed and replaced under load: no update refused", torture.Members},
 	{"quickbench", "updates and reads per second, beside an echo of the same frames", quickbench.Run},
 	{"torture", "nodes killed, stopped or replaced under load: nothing lost, nothing stale", torture.Run},
 	{"trial", "what a node promises for years of use: ten million keys, catching up, ...", trial.Run},

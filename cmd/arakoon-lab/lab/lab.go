@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -88,7 +89,7 @@ func (l *Lab) close() (err error) {
 
 // Open makes a cluster in a subfolder, without starting it.
 func (l *Lab) Open(name string, o cluster.Options) (*cluster.Cluster, error) {
-	o.Dir, o.Binary = filepath.Join(l.Dir, name), l.Binary
+	o.Dir, o.Binary = filepath.Join(l.Dir, name), cmp.Or(o.Binary, l.Binary)
 	c, err := cluster.Open(o)
 	if err == nil {
 		l.mu.Lock()

@@ -13,18 +13,18 @@ import (
 
 // lastBefore is the last commit of the version before core.Version. Whoever raises that
 // puts here the commit before.
-const lastBefore = "0d0c36a"
+const lastBefore = "eef8cce"
 
 // otherBuilds makes the last build of the version before, from git, and one of the next
 // version, which really uses what it adds: next has the changes, as cmd/mutation writes them.
 func otherBuilds(dir string) (before, next build, err error) {
-	root, err := output("", "git", "rev-parse", "--show-toplevel")
+	root, err := repository()
 	if err != nil {
-		return before, next, fmt.Errorf("run it inside the repository: %w", err)
+		return before, next, err
 	}
 	before = build{core.Version - 1, filepath.Join(dir, "arakoon-before")}
 	next = build{core.Version + 1, filepath.Join(dir, "arakoon-next")}
-	if err := buildCommit(root, lastBefore, before.binary); err != nil {
+	if err := buildCommit(lastBefore, before.binary); err != nil {
 		return before, next, err
 	}
 	overlay, err := output(root, "go", "run", "./cmd/mutation", "--patches", "cmd/arakoon-lab/torture/next", "overlay")
@@ -35,10 +35,23 @@ func otherBuilds(dir string) (before, next build, err error) {
 	return before, next, err
 }
 
+// repository returns the top folder of the checkout.
+func repository() (string, error) {
+	root, err := output("", "git", "rev-parse", "--show-toplevel")
+	if err != nil {
+		return "", fmt.Errorf("run it inside the repository: %w", err)
+	}
+	return root, nil
+}
+
 // buildCommit builds the arakoon binary as it was at a commit, in a folder of its own.
-func buildCommit(root, commit, binary string) error {
+func buildCommit(commit, binary string) error {
+	root, err := repository()
+	if err != nil {
+		return err
+	}
 	if _, err := output(root, "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
-		return fmt.Errorf("commit %s, the last build of version %d, isn't in this clone: git fetch --unshallow: %w", commit, core.Version-1, err)
+		return fmt.Errorf("commit %s isn't in this clone: git fetch --unshallow: %w", commit, err)
 	}
 	src, err := os.MkdirTemp("", "arakoon-before-")
 	if err != nil {
@@ -52,7 +65,7 @@ func buildCommit(root, commit, binary string) error {
 	if _, err := output(src, "tar", "xf", tar); err != nil {
 		return err
 	}
-	_, err = output(src, "go", "build", "-o", binary, "./cmd/arakoon")
+	_, err = output(src, "go", "build", "-trimpath", "-o", binary, "./cmd/arakoon")
 	return err
 }
 

@@ -25,4 +25,15 @@
 //
 // acked counts acknowledged updates; new_master is the time from the SIGKILL of a
 // master to the first acknowledged update that was sent after it.
+//
+// Two more verbs have the same clients and judges. "heal" takes files from one node after the
+// other (heal.go), and shows where that must give no vote (unhealed.go); vote is the time from
+// the start of the node until it is healthy:
+//
+//	rounds=20 healed=20 lost=0 stale=0 vote_median_s=S vote_max_s=S acked=N porcupine=ok aims=met
+//
+// "members" adds, removes and replaces machines (members.go); the gap of a change is the longest
+// time in it without an acknowledged update, and an outcome may be unknown only at a killed node:
+//
+//	changes=11 refused=0 lost=0 gap_median_ms=T gap_max_ms=T stale=0 unknown=0 acked=N aims=met
 package torture

@@ -20,6 +20,7 @@ const roundLimit = time.Minute
 // torture is one run.
 type torture struct {
 	cluster *cluster.Cluster
+	binary  string // for commands
 	lease   time.Duration
 	load    *workload
 	admin   *client.Client

@@ -26,8 +26,7 @@ func upgrade(o *options) error {
 		return err
 	}
 	this := build{before.version + 1, o.Binary}
-	o.Binary = before.binary
-	t, err := prepare(o)
+	t, err := prepare(o, "", before.binary, cluster.Options{})
 	if err != nil {
 		return err
 	}
@@ -44,15 +43,10 @@ func upgrade(o *options) error {
 	j, cs := judge(t.histories, o.Dir), t.load.counters
 	refused := t.load.refused.Load()
 	fmt.Printf("rolled=%d acked=%d lost=%d stale=%d refused=%d porcupine=%s\n", t.rounds, cs.acks, cs.lost, cs.stale, refused, j.word())
-	switch {
-	case j.err != nil:
-		return fmt.Errorf("%w; picture: %s", j.err, j.picture)
-	case cs.lost > 0 || cs.stale > 0:
-		return fmt.Errorf("first finding: %s", cs.first)
-	case refused > 0:
-		return fmt.Errorf("%d operations found nobody who took them within %v", refused, patience)
+	if err := t.findings(j); err != nil || refused == 0 {
+		return err
 	}
-	return nil
+	return fmt.Errorf("%d operations found nobody who took them within %v", refused, patience)
 }
 
 // steps replaces one build by another: two nodes go forward and back again, then all three
@@ -64,7 +58,12 @@ var steps = []struct {
 
 // replaceAll takes all steps from one build to the next, and sees that there is no way back.
 func (t *torture) replaceAll(from, to build) error {
-	for _, s := range steps {
+	for k, s := range steps {
+		if k == len(steps)-1 && to.version == membersSince {
+			if err := t.membersStay(); err != nil {
+				return err
+			}
+		}
 		name, with := t.cluster.Names()[s.node], from
 		if s.forward {
 			with = to
@@ -84,6 +83,32 @@ func (t *torture) replaceAll(from, to build) error {
 	return t.noWayBack(ctx, t.cluster.Names()[0], from, to)
 }
 
+// membersSince is the version that can change members.
+const membersSince = 3
+
+// membersStay wants a change of members refused, with the reason, while the last node has the
+// build before: under a master of either build.
+func (t *torture) membersStay() error {
+	ctx, cancel := context.WithTimeout(context.Background(), roundLimit)
+	defer cancel()
+	names := t.cluster.Names()
+	for _, master := range []string{names[2], names[0]} {
+		err := t.until(ctx, func() error {
+			_, err := t.command(ctx, "master", "move", master)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		_, err = t.command(ctx, "member", "remove", names[1])
+		if said := fmt.Sprint(err); !strings.Contains(said, "version") || !strings.Contains(said, names[2]) {
+			return fmt.Errorf("member remove should be refused for the version of %s, and gave: %s", names[2], said)
+		}
+		t.print("refused while %s leads: %v", master, err)
+	}
+	return nil
+}
+
 // replace stops a node and starts it with another build, as an operator would: it goes on
 // once the node says that it is ready.
 func (t *torture) replace(ctx context.Context, name string, with build) error {
@@ -94,18 +119,7 @@ func (t *torture) replace(ctx context.Context, name string, with build) error {
 	if err := t.cluster.Start(name); err != nil {
 		return err
 	}
-	for {
-		why := t.cluster.Ready(ctx, name)
-		if why == nil {
-			return nil
-		}
-		if err := t.cluster.Failed(); err != nil {
-			return err
-		}
-		if sleep(ctx, 50*time.Millisecond) != nil {
-			return fmt.Errorf("%s isn't ready: %w", name, why)
-		}
-	}
+	return t.ready(ctx, name)
 }
 
 // speak waits until the cluster has gone on to a version.

@@ -2,8 +2,10 @@ package torture
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,8 +30,11 @@ type workload struct {
 	acks     ackClock
 	cfg      client.Config
 	seed     uint64
-	timeout  time.Duration // of an operation
-	refused  atomic.Int64  // operations that nobody took within that time
+	timeout  time.Duration         // of an operation
+	refused  atomic.Int64          // operations that nobody took within that time
+	unknown  atomic.Int64          // updates whose outcome is
+	killed   sync.Map              // names of the nodes that were switched off
+	failure  atomic.Pointer[error] // the first that no such node explains
 
 	stop context.CancelFunc
 	wg   sync.WaitGroup
@@ -41,6 +46,9 @@ type ackClock struct {
 	mu    sync.Mutex
 	after time.Time
 	first chan time.Time // capacity 1
+
+	last time.Time     // of the newest acknowledgement
+	gap  time.Duration // the longest between two
 }
 
 // watch begins to wait for an update that is sent from now on.
@@ -51,9 +59,19 @@ func (a *ackClock) watch() <-chan time.Time {
 	return a.first
 }
 
+// longestGap returns the longest time without an acknowledgement since it was last called.
+func (a *ackClock) longestGap() time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	gap := a.gap
+	a.gap, a.last = 0, time.Now()
+	return gap
+}
+
 func (a *ackClock) note(sent time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.gap, a.last = max(a.gap, time.Since(a.last)), time.Now()
 	if a.first != nil && sent.After(a.after) {
 		a.first <- time.Now()
 		a.first = nil
@@ -120,19 +138,44 @@ func (u *user) count(ctx context.Context) {
 	sent := time.Now()
 	before, err := u.c.TestAndSet(ctx, c.key, from, to)
 	if err != nil {
-		u.w.noteRefusal(err)
+		u.w.note(err)
 		return
 	}
 	u.w.counters.counted(c, before)
 	u.acked(sent)
 }
 
-// noteRefusal counts an operation that was certainly not carried out, though the client
-// went on asking for as long as it may.
-func (w *workload) noteRefusal(err error) {
-	if answer, certain := refusal(err); certain && answer == nil {
+// note counts an operation that got no answer from the store, and returns its error. It is
+// refused if it was certainly not carried out, though the client asked for as long as it may.
+func (w *workload) note(err error) error {
+	switch answer, certain := refusal(err); {
+	case err == nil || answer != nil:
+	case certain:
 		w.refused.Add(1)
+		w.failure.CompareAndSwap(nil, &err)
+	default:
+		w.unknown.Add(1)
+		if !w.ofKilled(err) {
+			w.failure.CompareAndSwap(nil, &err)
+		}
 	}
+	return err
+}
+
+func (w *workload) ofKilled(err error) (killed bool) {
+	if e := (*client.Error)(nil); errors.As(err, &e) {
+		name, _, _ := strings.Cut(e.Endpoint, " ")
+		_, killed = w.killed.Load(name)
+	}
+	return killed
+}
+
+// unserved returns the first operation that was refused, or left in doubt by a node that lives.
+func (w *workload) unserved() error {
+	if err := w.failure.Load(); err != nil {
+		return fmt.Errorf("a client was not served: %w", *err)
+	}
+	return nil
 }
 
 func (u *user) acked(sent time.Time) {
@@ -145,7 +188,7 @@ func (u *user) readCounter(ctx context.Context) {
 	c := u.w.counters.all[u.rng.IntN(len(u.w.counters.all))]
 	floor := c.floor()
 	got, err := u.c.MultiGetOption(ctx, []string{c.key})
-	u.w.noteRefusal(err)
+	u.w.note(err)
 	if err == nil {
 		u.w.counters.read(c, floor, got[0], "a client")
 	}
@@ -169,9 +212,9 @@ func (u *user) share(ctx context.Context, h *history) {
 	switch k := u.rng.IntN(100); {
 	case k < 30:
 		v := u.value()
-		acked = h.update(u.id, call, command.Set{Key: a, Value: v}, command.None, u.c.Set(ctx, a, v))
+		acked = h.update(u.id, call, command.Set{Key: a, Value: v}, command.None, u.w.note(u.c.Set(ctx, a, v)))
 	case k < 40:
-		acked = h.update(u.id, call, command.Delete{Key: a}, command.None, u.c.Delete(ctx, a))
+		acked = h.update(u.id, call, command.Delete{Key: a}, command.None, u.w.note(u.c.Delete(ctx, a)))
 	case k < 50:
 		acked = u.testAndSet(ctx, h, a, call)
 	case k < 60:
@@ -192,7 +235,7 @@ func (u *user) share(ctx context.Context, h *history) {
 func (u *user) testAndSet(ctx context.Context, h *history, key string, call int64) bool {
 	op := command.TestAndSet{Key: key, Wanted: command.Some(u.value())}
 	before, err := u.c.TestAndSet(ctx, key, op.Expected, op.Wanted)
-	return h.update(u.id, call, op, before, err)
+	return h.update(u.id, call, op, before, u.w.note(err))
 }
 
 // sequence sets both keys of a pair, if the first is there.
@@ -201,5 +244,5 @@ func (u *user) sequence(ctx context.Context, h *history, a, b string, call int64
 	op := command.Sequence{Updates: []command.Update{command.AssertExists{Key: a},
 		command.Set{Key: a, Value: va}, command.Set{Key: b, Value: vb}}}
 	err := u.c.Apply(ctx, client.NewSequence().AssertExists(a).Set(a, va).Set(b, vb))
-	return h.update(u.id, call, op, command.None, err)
+	return h.update(u.id, call, op, command.None, u.w.note(err))
 }

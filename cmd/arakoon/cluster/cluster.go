@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -44,7 +45,7 @@ type Options struct {
 // Cluster is a set of nodes, each a process or stopped.
 type Cluster struct {
 	opts  Options
-	cfg   *ini.Config
+	cfg   atomic.Pointer[ini.Config]
 	spawn *spawner
 
 	mu       sync.Mutex
@@ -72,42 +73,53 @@ func Open(opts Options) (*Cluster, error) {
 			return nil, err
 		}
 	}
+	c := &Cluster{opts: opts, binaries: map[string]string{}, procs: map[string]*process{}}
+	if err := c.load(path); err != nil {
+		return nil, err
+	}
+	c.spawn = newSpawner()
+	return c, nil
+}
+
+// load reads the cluster's file, and makes the nodes' folders.
+func (c *Cluster) load(path string) error {
 	cfg, _, err := ini.Load(path)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, n := range cfg.Nodes {
 		if n.AdminPort == 0 {
-			return nil, fmt.Errorf("%s: node %s has no admin_port; this folder was not made by arakoon dev", path, n.Name)
+			return fmt.Errorf("%s: node %s has no admin_port; this folder was not made by arakoon dev", path, n.Name)
 		}
 		if err := os.MkdirAll(n.Home, 0o755); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return &Cluster{opts: opts, cfg: cfg, binaries: map[string]string{}, procs: map[string]*process{}, spawn: newSpawner()}, nil
+	c.cfg.Store(cfg)
+	return nil
 }
 
 // Config is what the cluster's file says.
-func (c *Cluster) Config() *ini.Config { return c.cfg }
+func (c *Cluster) Config() *ini.Config { return c.cfg.Load() }
 
 // ConfigPath is the absolute path of the cluster's file.
-func (c *Cluster) ConfigPath() string { return c.cfg.File }
+func (c *Cluster) ConfigPath() string { return c.Config().File }
 
 // Dir is the absolute path of the cluster's folder.
 func (c *Cluster) Dir() string { return c.opts.Dir }
 
 // Names lists the nodes.
-func (c *Cluster) Names() []string { return c.cfg.Names() }
+func (c *Cluster) Names() []string { return c.Config().Names() }
 
 // Address is where a node takes clients.
 func (c *Cluster) Address(name string) string {
-	n := c.cfg.Node(name)
+	n := c.Config().Node(name)
 	return net.JoinHostPort(n.IPs[0], strconv.Itoa(n.ClientPort))
 }
 
 // ClientConfig is what a client needs to know.
 func (c *Cluster) ClientConfig() client.Config {
-	cfg := client.Config{Cluster: c.cfg.ClusterID}
+	cfg := client.Config{Cluster: c.Config().ClusterID}
 	for _, name := range c.Names() {
 		cfg.Nodes = append(cfg.Nodes, client.Node{Name: name, Addresses: []string{c.Address(name)}})
 	}
@@ -117,8 +129,9 @@ func (c *Cluster) ClientConfig() client.Config {
 // Close stops every process and waits for its end.
 func (c *Cluster) Close() error {
 	var wg sync.WaitGroup
-	errs := make([]error, len(c.Names()))
-	for i, name := range c.Names() {
+	names := c.Names()
+	errs := make([]error, len(names))
+	for i, name := range names {
 		wg.Go(func() { errs[i] = c.Stop(name) })
 	}
 	wg.Wait()

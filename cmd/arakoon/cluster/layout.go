@@ -77,17 +77,25 @@ func writeConfig(opts Options, path string) error {
 	for i := range opts.Nodes {
 		name := fmt.Sprintf("arakoon_%d", i)
 		names = append(names, name)
-		home := filepath.Join(opts.Dir, name)
-		fmt.Fprintf(&sections, "\n[%s]\nip = 127.0.0.1\nclient_port = %d\nmessaging_port = %d\nadmin_port = %d\nhome = %s\nlog_level = info\n",
-			name, ports[3*i], ports[3*i+1], ports[3*i+2], home)
+		datacentre := ""
 		if i < len(opts.Datacentres) {
-			fmt.Fprintf(&sections, "datacentre = %s\n", opts.Datacentres[i])
+			datacentre = opts.Datacentres[i]
 		}
-		sections.WriteString(section(opts.Settings, ini.PlaceNode))
+		sections.WriteString(nodeSection(opts, name, datacentre, ports[3*i:]))
 	}
 	text := fmt.Sprintf("[global]\ncluster = %s\ncluster_id = %s\nlease_period_ms = %d\n%s%s",
 		strings.Join(names, ", "), clusterID(opts.Dir), opts.Lease.Milliseconds(), section(opts.Settings, ini.PlaceGlobal), sections.String())
 	return os.WriteFile(path, []byte(text), 0o644)
+}
+
+// nodeSection is the text for one node, which takes the first three ports.
+func nodeSection(opts Options, name, datacentre string, ports []int) string {
+	text := fmt.Sprintf("\n[%s]\nip = 127.0.0.1\nclient_port = %d\nmessaging_port = %d\nadmin_port = %d\nhome = %s\nlog_level = info\n",
+		name, ports[0], ports[1], ports[2], filepath.Join(opts.Dir, name))
+	if datacentre != "" {
+		text += fmt.Sprintf("datacentre = %s\n", datacentre)
+	}
+	return text + section(opts.Settings, ini.PlaceNode)
 }
 
 // clusterID names the cluster after its folder.

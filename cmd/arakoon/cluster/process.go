@@ -56,15 +56,15 @@ func (c *Cluster) Start(name string) error {
 	if p := c.procs[name]; p != nil && p.running() {
 		return fmt.Errorf("node %s runs already", name)
 	}
-	if c.cfg.Node(name) == nil {
-		return fmt.Errorf("no node %s in %s", name, c.cfg.File)
+	if c.Config().Node(name) == nil {
+		return fmt.Errorf("no node %s in %s", name, c.Config().File)
 	}
 	out, err := os.OpenFile(c.OutputPath(name), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = out.Close() }() // the child has its own descriptor
-	cmd := exec.Command(cmp.Or(c.binaries[name], c.opts.Binary), "server", "--config", c.cfg.File, "--node", name)
+	cmd := exec.Command(cmp.Or(c.binaries[name], c.opts.Binary), "server", "--config", c.Config().File, "--node", name)
 	cmd.Env = append(os.Environ(), c.opts.Env...)
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = childAttributes()

@@ -25,13 +25,13 @@ func (c *Cluster) Brief(ctx context.Context, name string) (realnet.StatusPage, e
 }
 
 func (c *Cluster) ask(ctx context.Context, name string, brief bool) (realnet.StatusPage, error) {
-	n := c.cfg.Node(name)
+	n := c.Config().Node(name)
 	if n == nil {
-		return realnet.StatusPage{}, fmt.Errorf("no node %s in %s", name, c.cfg.File)
+		return realnet.StatusPage{}, fmt.Errorf("no node %s in %s", name, c.Config().File)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
-	return adminport.Status(ctx, c.cfg.ClusterID, n, brief)
+	return adminport.Status(ctx, c.Config().ClusterID, n, brief)
 }
 
 // WaitMaster waits until a node serves as master, and returns its name.
@@ -113,6 +113,6 @@ func (c *Cluster) pause(ctx context.Context, what string, why error) error {
 func (c *Cluster) Ready(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
-	_, err := adminport.Ask(ctx, c.cfg.ClusterID, http.MethodGet, c.cfg.Node(name), "/readyz")
+	_, err := adminport.Ask(ctx, c.Config().ClusterID, http.MethodGet, c.Config().Node(name), "/readyz")
 	return err
 }

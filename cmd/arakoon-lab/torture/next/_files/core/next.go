@@ -20,7 +20,7 @@ const KindBatch3 byte = 60
 
 // onTally writes down what a master told, once every node can read that.
 func (n *Node) onTally(m *Tally) {
-	if version, _ := n.Version(); version >= 3 {
+	if version, _ := n.Version(); version >= Version {
 		n.append(Record{Kind: RecordTally, Bytes: appendUint64(nil, uint64(m.Commit))})
 	}
 }
