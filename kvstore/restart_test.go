@@ -301,3 +301,18 @@ func TestReset_OnAFullDiskChangesNothing(t *testing.T) {
 	require.NoError(t, s.Reset("odd-1"))
 	require.Zero(t, s.Applied())
 }
+
+func TestKeep_RefusesABackupAndAStateThatNamesNoCluster(t *testing.T) {
+	s := onDisk(simdisk.NewMem(0), Options{})
+	applyValue(s, core.Value{core.KindNoop})
+	require.ErrorIs(t, s.Keep(core.Incarnation{}), ErrForeign)
+	g := core.Genesis{Cluster: core.Incarnation{7}, Voters: []core.Voter{{Name: "n", Member: 1}}}
+	m := g.Membership()
+	m.At = 2
+	applyValue(s, core.MembersValue(0, m))
+	require.ErrorIs(t, s.Keep(core.Incarnation{8}), ErrForeign)
+	require.ErrorIs(t, s.Bind(core.Incarnation{9}), ErrForeign)
+	require.NoError(t, s.Keep(g.Cluster))
+	s.owner.incarnation = core.Incarnation{}
+	require.ErrorContains(t, s.Keep(g.Cluster), "is a backup")
+}

@@ -155,7 +155,7 @@ func stateString(s core.HardState) string {
 }
 
 // kept implements visitor.
-func (p *printer) kept(_ *scanner, f found, bad []int, padding bool) error {
+func (p *printer) kept(s *scanner, f found, bad []int, padding bool) error {
 	h := f.head
 	word := "batch"
 	if len(h.table) == 0 {
@@ -169,10 +169,27 @@ func (p *printer) kept(_ *scanner, f found, bad []int, padding bool) error {
 		state := ""
 		if len(bad) > 0 && bad[0] == i {
 			state, bad = " DAMAGED", bad[1:]
+		} else if e := &h.table[i]; e.kind == core.RecordAccepted && e.length <= core.MaxSettingBytes {
+			value, err := s.body(f, i)
+			if err != nil {
+				return err
+			}
+			state = memberWords(value)
 		}
 		p.line("    %v%s", &h.table[i], state)
 	}
 	return p.err
+}
+
+// memberWords names the values that a change of members leaves in the log; "" for all others.
+func memberWords(v core.Value) string {
+	if _, m, err := v.Members(); err == nil {
+		return fmt.Sprintf(" members: %v", m)
+	}
+	if v.Kind() == core.KindNoop {
+		return " no-op"
+	}
+	return ""
 }
 
 // String prints an entry of a record table for people.

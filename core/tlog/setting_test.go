@@ -179,3 +179,14 @@ func TestSetting_MembersAreNotAheadOfTheCommitIndexOfAVoter(t *testing.T) {
 	require.Empty(t, opened.Restored.Unknown)
 	require.EqualValues(t, 3, opened.Restored.Commit)
 }
+
+func TestDump_NamesMembersAndNoops(t *testing.T) {
+	d := simdisk.NewMem(0)
+	l, _ := mustOpen(t, d, options())
+	m := testGenesis().Membership()
+	m.At = 1
+	appendSync(t, l, 1, promised(1, 0), accepted(1, 1, string(core.MembersValue(0, m))), accepted(2, 1, string([]byte{core.KindNoop})))
+	var out strings.Builder
+	require.NoError(t, Dump(&out, d, "log"))
+	require.Regexp(t, `i=1 .* members: .*n1.*\n.*i=2 .* no-op\n`, out.String())
+}
