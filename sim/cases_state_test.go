@@ -193,7 +193,7 @@ var localityCases = []oracle.Case{
 // sites is an audit of three voters in two datacentres: n0 and n2 in dc0, n1 in dc1.
 func sites() (*oracle.Locality, *oracle.Ghost) {
 	o := &config.Options{Nodes: 3, Datacentres: 2, Rule: core.RuleLocality.String()}
-	g := oracle.NewGhost(core.Majority(o.Voters()))
+	g := oracle.NewGhost(o.Voters())
 	return &oracle.Locality{Ghost: g, Opts: o}, g
 }
 

@@ -93,19 +93,15 @@ var transferCases = []oracle.Case{
 		return rules.Lacks(0, s)
 	}},
 	{Flaw: "a master ends with its store, and lets nobody lead first", Play: func(flawed bool) *oracle.Violation {
-		return cluster.LeavesFirst(0, flawed, oracle.TestGenesis())
+		return cluster.LeavesFirst(0, flawed, 3)
 	}},
 	{Flaw: "likewise, where others may lead", Play: func(flawed bool) *oracle.Violation {
-		g := oracle.TestGenesis()
-		if !flawed {
-			g.Voters = g.Voters[:1]
-		}
-		return cluster.LeavesFirst(0, true, g)
+		return cluster.LeavesFirst(0, true, oracle.Pick(flawed, 3, 1))
 	}},
 	{Flaw: "a master that gave up stands at once", Play: func(flawed bool) *oracle.Violation {
-		a, period := oracle.NewAbstains(&config.Options{Nodes: 3}), time.Second
+		a, period := new(oracle.Abstains), time.Second
 		at := core.Instant(oracle.Pick(flawed, time.Second, 2*time.Second))
-		return oracle.FirstOf(a.Traced(0, 1, 0, period, &core.Event{Action: core.ActDrop}), a.Traced(0, 1, at, period, &core.Event{Action: core.ActStart}))
+		return oracle.FirstOf(a.Traced(0, 1, 0, period, false, &core.Event{Action: core.ActDrop}), a.Traced(0, 1, at, period, false, &core.Event{Action: core.ActStart}))
 	}},
 	{Flaw: "a preferred node that gets nothing done wants to lead as soon as ever", Play: func(flawed bool) *oracle.Violation {
 		w := &oracle.Wishes{}

@@ -54,15 +54,15 @@ var leaseCases = []oracle.Case{
 var roleCases = []oracle.Case{
 	{Flaw: "a learner serves", Play: func(flawed bool) *oracle.Violation {
 		o := config.Options{Nodes: 4, Learners: 0b1000}
-		return oracle.MayServe(oracle.Pick(flawed, core.SeatSet(0b1000), 0b0100), o.Standers())
+		return oracle.MayServe(oracle.Pick(flawed, core.SeatSet(0b1000), 0b0100), o.Standers(o.Voters()))
 	}},
 	{Flaw: "a witness serves", Play: func(flawed bool) *oracle.Violation {
 		o := config.Options{Nodes: 3, Witnesses: oracle.Pick(flawed, core.SeatSet(0b010), 0b100)}
-		return oracle.MayServe(0b010, o.Standers())
+		return oracle.MayServe(0b010, o.Standers(o.Voters()))
 	}},
 	{Flaw: "a node serves that is not among the forced masters", Play: func(flawed bool) *oracle.Violation {
 		o := config.Options{Nodes: 3, Masters: oracle.Pick(flawed, core.SeatSet(0b001), 0b010)}
-		return oracle.MayServe(0b010, o.Standers())
+		return oracle.MayServe(0b010, o.Standers(o.Voters()))
 	}},
 }
 

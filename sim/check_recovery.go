@@ -92,7 +92,7 @@ func sound(d *simdisk.Mem) error {
 	return err
 }
 
-// knowsSettings judges what checkpoint and log say about the locality rule.
+// knowsSettings judges what checkpoint and log say about members, waivers and the version.
 func knowsSettings(n *cluster.Node, store *cluster.JudgedStore, opened *tlog.Opened) *oracle.Violation {
 	if n.Astray {
 		return nil

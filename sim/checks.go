@@ -32,9 +32,12 @@ func (c *checks) LeaseRead(*cluster.Node, core.Instance) {}
 func (c *checks) Restarted(n *cluster.Node) {
 	n.Returns()
 	c.Commits.Restarted(n.Seat)
-	c.w.Report(c.Steps.Restarted(n.Seat, n.Ledger.Votes(), n.Hurt, n.Clk.At(c.w.Now), n.Replica.Restarted()))
+	found := n.Replica.Restarted()
+	returned := n.Unopened && n.Ledger.Genesis != nil // a disk that the spec has not followed
+	c.w.Report(c.Steps.Restarted(n.Seat, n.Ledger.VotesAt(found[0].Commit+1), n.Hurt || returned, n.Clk.At(c.w.Now), found))
 	c.recovered(n, "its disk")
 	c.Synced(n)
+	c.w.Report(c.Commits.Observed(n.Seat, found[0].Commit))
 	if n.Life%askedLives == 0 {
 		c.w.Report(whatIf(n))
 	}
@@ -55,6 +58,7 @@ func (c *checks) Synced(n *cluster.Node) {
 func (c *checks) Sent(env *core.Envelope) {
 	c.w.Watch.Sent(env)
 	c.w.Report(c.Sends.Sent(env))
+	c.w.Report(c.Members.Sent(env))
 	c.w.Report(c.Proposals.Sent(env))
 	c.w.Report(c.Ballots.Sent(env, c.w.Nodes[env.From].Life))
 	c.w.Report(c.Commits.Sent(env))
@@ -94,6 +98,7 @@ func (c *checks) recovered(n *cluster.Node, from string) {
 	if n.Astray {
 		return
 	}
+	c.goesBy(n, "from "+from)
 	v := n.Machine.Newest()
 	defer v.Release()
 	if n.Gap != cluster.NoGap {
@@ -102,6 +107,12 @@ func (c *checks) recovered(n *cluster.Node, from string) {
 		}
 	}
 	c.w.Report(c.Reference.Matches(fmt.Sprintf("n%d, from %s,", n.Seat, from), v))
+}
+
+// goesBy judges the members and waivers that a process acts on.
+func (c *checks) goesBy(n *cluster.Node, when string) {
+	s := n.Replica.Status(n.Clk.At(c.w.Now))
+	c.w.Report(c.Ghost.GoesBy(fmt.Sprintf("n%d, %s,", n.Seat, when), s.Protocol.Setting, s.Commit))
 }
 
 // Answered judges that a client hears of a success that rests on instance i.
@@ -114,8 +125,7 @@ func (c *checks) Answered(n *cluster.Node, i core.Instance) {
 // Acknowledged judges that a client hears of its update, done at instance i.
 func (c *checks) Acknowledged(n *cluster.Node, i core.Instance) {
 	c.Answered(n, i)
-	me, _ := n.Ledger.Voter(n.Ledger.Genesis)
-	c.w.Report(oracle.DoneHere(c.Ghost, n.Seat, me.Member, i))
+	c.w.Report(oracle.DoneHere(c.Ghost, n.Seat, n.Ledger.MemberAt(i), i))
 }
 
 // Served judges that a client reads a view as the state after instance i.
@@ -165,9 +175,9 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 	w := c.w
 	w.FoldWord(uint64(e.Action)<<56 ^ uint64(e.Instance)<<8 ^ uint64(n.Seat) ^ e.Digest ^ uint64(e.Commit)<<32)
 	c.w.Report(c.Commits.Observed(n.Seat, e.Commit))
-	c.w.Report(c.Steps.Took(n.Seat, n.Ledger.Votes(), n.Clk.At(w.Now), e))
+	c.w.Report(c.Steps.Took(n.Seat, n.Ledger.VotesAt(c.Steps.Deciding(n.Seat)), n.Clk.At(w.Now), e))
 	c.w.Report(c.HandOvers.Traced(n.Seat, n.Life, e))
-	c.w.Report(c.Abstains.Traced(n.Seat, n.Life, n.Clk.At(w.Now), n.Period(), e))
+	c.w.Report(c.Abstains.Traced(n.Seat, n.Life, n.Clk.At(w.Now), n.Period(), w.Opts.Standers(n.Voters()).Len() == 1, e))
 	c.Wishes.Traced(n.Seat, n.Life, n.Clk.At(w.Now), e)
 	w.Watch.Traced(n, e)
 	switch e.Action {
@@ -180,12 +190,15 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 		n.Ledger.Whole = true
 	case core.ActMaster:
 		n.Led = true
+		c.Members.Leads(n.Seat, e.Commit)
 		w.Net.Haunt(n.Seat)
 		w.Stats.Elections++
 	case core.ActStepDown:
 		if n.Led {
 			n.Led, n.LedUntil = false, w.Now
 		}
+	case core.ActSetting, core.ActSwitch:
+		c.goesBy(n, "from its log")
 	case core.ActInstall:
 		w.Stats.Snapshots++
 		if n.Astray {
@@ -222,11 +235,12 @@ func (c *checks) AfterEvent() {
 		if n.Up && n.Replica != nil {
 			if n.Replica.Reads().Leased(n.ClockFn) {
 				serving = serving.With(n.Seat)
+				c.w.Report(oracle.MayServe(n.Self(), c.w.Opts.Standers(c.Members.Electors(n.Seat).Seats)))
+				c.w.Report(c.Members.Serves(n.Seat, c.Commits.Of(n.Seat)))
 				c.exclusive(c.Serving.Look(n.Seat, n.Replica.Reads().Applied()))
 			}
 		}
 	}
-	c.w.Report(oracle.MayServe(serving, c.w.Opts.Standers()))
 	c.exclusive(c.Leases.Look(serving))
 	for _, n := range c.w.Nodes {
 		if serving.Has(n.Seat) {

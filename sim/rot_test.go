@@ -110,9 +110,9 @@ func TestK10FiresOnDamageThatIsSwallowed(t *testing.T) {
 // What exact-recovery asks about damage leaves the node as it was: whole, and excused if it was.
 func TestWhatIfLeavesNoTrace(t *testing.T) {
 	n := settled(t).Nodes[0]
-	n.Gap = cluster.GapMembership
+	n.Gap = cluster.GapReadmission
 	require.Nil(t, startAfter(n, config.FaultFlip, &cluster.Wound{Path: cluster.IdPath, Size: 1}, func() byte { return 1 }))
-	require.Equal(t, cluster.GapMembership, n.Gap)
+	require.Equal(t, cluster.GapReadmission, n.Gap)
 	require.False(t, n.Hurt || n.Ledger.Hurt)
 	require.Nil(t, Recovers(n))
 }

@@ -129,11 +129,24 @@ func (h *hunt) print(out io.Writer, s *summary, all bool) {
 			fmt.Fprintf(out, "But too little was covered to tell: %s\n", miss)
 		}
 	}
+	if all || len(h.failed) == 0 || h.keepGoing {
+		h.printMembers(out)
+	}
 	if all || len(h.failed) == 0 {
 		fmt.Fprintf(out, "hunt profile=%s seeds=%d bare=%d twice=%d events=%d virtual=%ss failures=%d uncovered=%d events_per_core_s=%.0f virtual_per_core_s=%.0f seconds=%.0f\n",
 			s.Profile, s.Seeds, s.Bare, s.Twice, s.Stats.Events, s.Virtual, len(s.Failures), len(s.Misses), s.EventRate, s.VirtualRate, s.Seconds)
 	}
 	h.printFailures(out)
+}
+
+// printMembers says how often disks and members came and went, in all runs: the budget lets these
+// faults through only now and then, and a hunt without them says nothing about them.
+func (h *hunt) printMembers(out io.Writer) {
+	fmt.Fprint(out, "disks and members:")
+	for _, f := range config.MemberFaults {
+		fmt.Fprintf(out, " %s=%d", f, h.faults[f]+h.bareFaults[f])
+	}
+	fmt.Fprintln(out)
 }
 
 func (h *hunt) printCounters(out io.Writer, s *summary) {

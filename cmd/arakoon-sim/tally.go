@@ -12,15 +12,16 @@ import (
 
 // tally is what a hunt has seen so far.
 type tally struct {
-	seeds   uint64
-	bare    uint64 // runs beside them, which count in nothing else
-	twice   uint64
-	stats   cluster.Stats
-	faults  config.FaultCounts
-	marks   cluster.MarkCounts // seeds that hit each
-	virtual int64              // ns
-	busy    time.Duration      // CPU time of all workers while they ran seeds
-	failed  []failing
+	seeds      uint64
+	bare       uint64 // runs beside them, which count for no goal
+	twice      uint64
+	stats      cluster.Stats
+	faults     config.FaultCounts
+	bareFaults config.FaultCounts
+	marks      cluster.MarkCounts // seeds that hit each
+	virtual    int64              // ns
+	busy       time.Duration      // CPU time of all workers while they ran seeds
+	failed     []failing
 
 	// Per seed, for medians.
 	events, elections, powers []uint64
@@ -38,6 +39,7 @@ type failing struct {
 func (t *tally) add(a *answer, twice bool) {
 	if config.Bare(a.Seed) {
 		t.bare++
+		t.bareFaults.Add(a.Faults)
 		return
 	}
 	t.seeds++

@@ -19,7 +19,7 @@ type gap uint8
 //
 //   - a disk replaced by an older image of itself, where others don't know what it has
 //     forgotten, or where an old message may come again that it had refused. They remind
-//     the node at its start (core, amnesia.go), and it votes no more; but an election that
+//     the node at its start (core, amnesia.go), and its member id is void; but an election that
 //     it takes part in before may lose what it had voted for. Where they know, and nothing
 //     comes again, it is injected (rollback.go).
 //   - the newest batch of a log, synced but with nothing intact behind it, is damaged and
@@ -29,15 +29,14 @@ var gaps = [...]struct{ name, follows string }{
 	NoGap:          {"", ""},
 	GapRepair:      {"repair of damaged files and pages", "a node whose log has lost more than records ends with an error, and a damaged page ends it when it is needed"},
 	GapRecords:     {"the vote of a damaged log", "the node has none until it has learned what is gone; it must converge, and vote again"},
-	GapMembership:  {"membership change", "a node that is out for good goes on counting among the voters"},
-	GapReadmission: {"readmission of a wiped voter", "it learns, and does not vote"},
+	GapReadmission: {"the vote of an older image of a disk", "once reminded the node has none until it gets a new member id; it must converge, and vote again"},
 }
 
+// Behind NoGap, the worst comes first.
 const (
 	NoGap gap = iota
 	GapRepair
 	GapRecords
-	GapMembership
 	GapReadmission
 )
 
@@ -50,8 +49,8 @@ type LossBudget struct {
 	Overdrawn bool // something was injected that the cluster can't stand
 }
 
-// Out returns the voters that don't vote any more, or may not, and those whose store is wrong.
-func (b *LossBudget) Out() core.SeatSet { return b.excused() | b.W.Nemesis.Wiped | b.astray() }
+// Out returns the nodes that don't vote now, or may not, and those whose store is wrong.
+func (b *LossBudget) Out() core.SeatSet { return b.excused() | b.exchanged() | b.astray() }
 
 func (b *LossBudget) astray() (set core.SeatSet) {
 	for _, n := range b.W.Nodes {
@@ -63,7 +62,7 @@ func (b *LossBudget) astray() (set core.SeatSet) {
 }
 
 // heals reports whether the node comes through by itself, though not as a voter all the time.
-func (g gap) heals() bool { return g == NoGap || g == GapRecords }
+func (g gap) heals() bool { return g != GapRepair }
 
 // excused returns the nodes that need not converge, or not at once.
 func (b *LossBudget) excused() (set core.SeatSet) {
@@ -81,13 +80,18 @@ func (b *LossBudget) excused() (set core.SeatSet) {
 // and they hold every chosen instance, in the log or under a checkpoint, and the
 // genesis with it, which every segment repeats.
 func (b *LossBudget) Recoverable(out core.SeatSet, at *Node, lost func(core.Instance) bool) bool {
+	return b.Viable(out) && b.held(out, at, lost)
+}
+
+// held reports whether the nodes that are not out hold every chosen instance.
+func (b *LossBudget) held(out core.SeatSet, at *Node, lost func(core.Instance) bool) bool {
 	w := b.W
-	if w.Truth.Ghost.Prefix == 0 || !w.Opts.Viable(out) {
+	if w.Truth.Ghost.Prefix == 0 {
 		return false // before the first entry nobody may be missing
 	}
 	held := make([]bool, w.Truth.Ghost.Prefix+1)
 	for _, n := range w.Nodes {
-		if out.Has(n.Seat) {
+		if out.Has(n.Seat) || n.Off {
 			continue
 		}
 		cover := n.Cover()
@@ -135,7 +139,7 @@ const overdraws = 200_000
 
 // Excuse notes that a node need not converge any more, or not at once, and why.
 func (n *Node) Excuse(g gap) {
-	if n.Gap == NoGap && g != NoGap || n.Gap.heals() && !g.heals() {
+	if g != NoGap && (n.Gap == NoGap || g < n.Gap) {
 		n.Gap = g
 		n.W.Line(trace.Fault, n.Id(), "is excused: production lacks %v", g)
 	}

@@ -47,13 +47,13 @@ func (n *Node) MaySay(err error) *oracle.Violation {
 	}
 	w.Counts[config.FaultRefused]++
 	atOnce := n.storeSaid == w.Now && n.ResumedAt != w.Now
-	return LeavesFirst(n.Seat, n.Led && atOnce, n.Ledger.Genesis)
+	return LeavesFirst(n.Seat, n.Led && atOnce, n.Voters().Len())
 }
 
 // LeavesFirst judges a process that ends as soon as its store has failed: not as a master,
 // while another node may lead. Started again it would lead, and end, for ever.
-func LeavesFirst(seat core.Seat, leads bool, g *core.Genesis) *oracle.Violation {
-	if leads && g.VoterSeats().Len() > 1 {
+func LeavesFirst(seat core.Seat, leads bool, voters int) *oracle.Violation {
+	if leads && voters > 1 {
 		return oracle.Violated("liveness", "the store of n%d has failed while it is master: it ends, and should let another node lead first", seat)
 	}
 	return nil

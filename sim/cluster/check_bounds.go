@@ -37,8 +37,8 @@ func (n *Node) Bounded() *oracle.Violation {
 		return oracle.Violated("bounded-resources", "n%d has %d inputs that wait for its next turn, of at most %d", n.Seat, len(n.Inbox), MaxInbox)
 	case len(n.Jobs) > MaxJobs:
 		return oracle.Violated("bounded-resources", "n%d has %d jobs under way, of at most %d", n.Seat, len(n.Jobs), MaxJobs)
-	case s.InFlight > w.Opts.Window():
-		return oracle.Violated("bounded-resources", "n%d has %d instances in flight, more than the window of %d", n.Seat, s.InFlight, w.Opts.Window())
+	case s.InFlight > w.window(s.Commit):
+		return oracle.Violated("bounded-resources", "n%d has %d instances in flight, more than the window of %d", n.Seat, s.InFlight, w.window(s.Commit))
 	case s.Queued > len(n.Waiting):
 		return oracle.Violated("bounded-resources", "n%d keeps %d updates queued, and only %d requests wait for an answer", n.Seat, s.Queued, len(n.Waiting))
 	case s.Exports > maxExports:
@@ -49,6 +49,12 @@ func (n *Node) Bounded() *oracle.Violation {
 		return cmp.Or(rules.InVain(n.Seat, s.Full, n.Machine.Full()), rules.Endless(n.Seat, n.Replica.AwaitsJob()))
 	}
 	return nil
+}
+
+// window is how many instances may be in flight above a commit index: behind a change of voters, all up to its boundary.
+func (w *World) window(commit core.Instance) int {
+	next := w.Truth.Ghost.Configuration(commit + w.Truth.Ghost.Delta)
+	return max(w.Opts.Window(), int(next.From)-int(commit)-1)
 }
 
 // MayWait is how many requests can wait at one node: of each client the last few, one

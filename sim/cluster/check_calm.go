@@ -52,7 +52,7 @@ func (l *Liveness) restEnds() bool {
 	w.Report(rules.Writing(l.syncs()-c.syncs, uint64(len(l.present()))*c.MayWrite(w.Truth.Ghost.Prefix, l.Stood)))
 	w.Report(rules.Restless(l.Stood-c.stood, w.calmStands()))
 	begun := (w.starts() - c.starts) * 2 * uint64(len(w.Nodes)-1) // each asks all others what it acknowledged: a damaged node may end as soon as it has started
-	w.Report(rules.Talkative(w.Stats.Messages-c.messages, w.heartbeats(took)*2+w.questions(took)+begun+calmMessages*uint64(len(w.Nodes))))
+	w.Report(rules.Talkative(w.Stats.Messages-c.messages, w.heartbeats(took)*2+w.questions(took)+w.reports(took)+begun+calmMessages*uint64(len(w.Nodes))))
 	return true
 }
 
@@ -112,6 +112,17 @@ func (w *World) heartbeats(took int64) uint64 {
 // but that hears nobody, asks them ten times a period whether it may stand, and they answer.
 func (w *World) questions(took int64) uint64 {
 	return uint64(1+took*10/w.shortestPeriod()) * 2 * uint64(w.broken()*(len(w.Nodes)-1))
+}
+
+// reports is how much is said for nodes without a vote: five times a period each tells all others how far it is, and
+// asks one for more. Each may answer, if only to say that it is another disk than was meant.
+func (w *World) reports(took int64) (all uint64) {
+	for _, n := range w.Nodes {
+		if n.Up && (n.vote() != core.VoteCounts || !n.Ledger.Votes()) {
+			all += uint64(1+took*5/w.shortestPeriod()) * 2 * uint64(len(w.Nodes))
+		}
+	}
+	return all
 }
 
 // broken returns how many nodes are broken for good, those that are down among them.

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -35,14 +36,26 @@ func (n *Node) deliver(now core.Instant, env core.Envelope) {
 		}
 		n.Replica.Deliver(now, env)
 	case *core.Identity:
-		if n.Ledger.Votes() && m.Acked != (core.Acknowledged{}) {
-			s := n.Replica.Status(now)
-			n.W.Report(n.W.Truth.Sends.Reminded(n.Seat, m.Acked, core.Acknowledged{B: s.Promised, Through: s.Last}))
-		}
+		n.W.Report(n.reminded(now, &env, m))
 		n.Replica.Deliver(now, env)
 	default:
 		n.Replica.Deliver(now, env)
 	}
+}
+
+// reminded judges what a node is told that its disk has acknowledged. It must believe its voters, and nodes
+// of a later configuration; what it did under an earlier member id is over.
+func (n *Node) reminded(now core.Instant, env *core.Envelope, m *core.Identity) *oracle.Violation {
+	if m.Acked == (core.Acknowledged{}) || env.ToInc != n.Ledger.Incarnation {
+		return nil
+	}
+	s := n.Replica.Status(now)
+	c, own := n.W.Truth.Ghost.Configuration(s.Commit+1), n.Ledger.MemberAt(s.Commit+1)
+	id := cmp.Or(m.AckedBy, own)
+	if id == 0 || id < own || c.Voter(env.From).Incarnation != env.FromInc && env.Epoch <= c.From {
+		return nil
+	}
+	return n.W.Truth.Sends.Reminded(n.Seat, id, m.Acked, core.Acknowledged{B: s.Promised, Through: s.Last})
 }
 
 // Asks judges the questions for snapshots that leave with a turn.
@@ -91,7 +104,7 @@ func (n *Node) silentFor(now core.Instant) *oracle.Violation {
 		return nil
 	}
 	turns := 15
-	if n.Source.Silent >= len(n.W.Nodes)-n.W.Opts.Learners.Len()-1 {
+	if n.Source.Silent >= n.Voters().Len()-1 {
 		turns = 31
 	}
 	stopped := n.ResumedAt >= a.Began // it could not know that time went by
@@ -113,7 +126,7 @@ func (n *Node) Fetches(now core.Instant, out *replica.Output) (found *oracle.Vio
 	st := n.Replica.Status(now)
 	for i := range out.Send {
 		if _, ok := out.Send[i].Msg.(*core.Fetch); ok {
-			found = oracle.Earlier(found, n.Source.Asks(n.Seat, out.Send[i].To, &st, n.Ledger.Genesis.VoterSeats().Len()))
+			found = oracle.Earlier(found, n.Source.Asks(n.Seat, out.Send[i].To, &st, n.Voters().Len()))
 		}
 	}
 	n.Source.Vain = n.Source.Vain && now < n.Source.Until

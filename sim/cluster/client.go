@@ -56,6 +56,7 @@ type Request struct {
 	result   command.Result
 	Reply    command.Answer
 	Refused  string // why it was
+	err      error  // that an order was answered with
 	OnAnswer func(*Request)
 
 	// On a pipe:
@@ -426,7 +427,7 @@ func (n *Node) Reply(r *Request, o outcome) {
 // obeyed ends an operator's order.
 func (n *Node) obeyed(r *Request, err error) {
 	if err != nil {
-		r.Refused = err.Error()
+		r.Refused, r.err = err.Error(), err
 		n.Reply(r, NothingHappened)
 		return
 	}

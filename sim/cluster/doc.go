@@ -10,5 +10,6 @@
 //	client.go, pipeline.go  clients; session.go is a connection as its node sees it
 //	nemesis.go              when faults strike
 //	budget.go, harm.go      what may be lost at all, so that a correct cluster can always survive
+//	exchange.go, members.go other disks, and an operator that changes the members
 //	liveness.go             the end of a run: no more faults, and the cluster must recover
 package cluster

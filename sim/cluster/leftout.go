@@ -65,7 +65,7 @@ func (w *World) LeaveOut() {
 		k := w.lefts
 		c := w.Choose(choice.Identity{N: k}, choice.DecideLeaveOut, choice.Always(2*len(w.Nodes)))
 		n := w.Nodes[c%len(w.Nodes)]
-		if c == 0 || n.LeftOut || !w.Opts.Viable(out.With(n.Seat)) {
+		if c == 0 || n.LeftOut || !w.Budget.Viable(out.With(n.Seat)) {
 			continue
 		}
 		out = out.With(n.Seat)

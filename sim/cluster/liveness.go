@@ -32,6 +32,9 @@ type Liveness struct {
 	Stood  uint64 // candidacies in the whole run
 	calm   Calm
 
+	changedAt core.Instance // of the newest entry about members or the version
+	changes   int           // such entries since the last fault
+
 	site     lostSite
 	Stopping int64 // since then all are told to stop; 0: not yet
 }
@@ -41,7 +44,7 @@ type Liveness struct {
 const livenessBound = 8
 
 func (l *Liveness) begin() {
-	l.from = l.W.Now
+	l.from, l.changedAt = l.W.Now, l.W.Truth.Ghost.LastChange()
 	l.Until = l.from + livenessBound*l.W.longestPeriod()
 	l.again()
 }
@@ -51,6 +54,9 @@ func (l *Liveness) begin() {
 func (l *Liveness) spares() bool {
 	more := takesIn(&l.W.Opts, l.behind())
 	if l.Misled || l.W.Budget.astray() != 0 { // what a store holds is compared at the next freeze point, behind the checkpoint under way
+		more += livenessBound * l.W.longestPeriod()
+	}
+	if l.unsettled() != nil { // a master must have led for two periods, and a checkpoint been compared
 		more += livenessBound * l.W.longestPeriod()
 	}
 	if l.stays > 0 {
@@ -126,6 +132,7 @@ func (l *Liveness) Probe() {
 		l.WatchStop()
 		return
 	}
+	l.followChanges()
 	if l.calm.since > 0 {
 		l.watchRest()
 		return
@@ -143,6 +150,7 @@ func (l *Liveness) Probe() {
 		return
 	}
 	l.waive()
+	l.assist()
 	l.mark()
 	l.again()
 }
@@ -233,7 +241,7 @@ func (l *Liveness) mark() {
 // missing says what keeps the cluster from being well; "" if nothing does.
 func (l *Liveness) missing() string {
 	w := l.W
-	var lacks []string
+	lacks := l.unsettled()
 	if !l.acked {
 		lacks = append(lacks, "no update was committed")
 	}
@@ -249,7 +257,7 @@ func (l *Liveness) missing() string {
 		if n.Up && n.Machine != nil && n.Machine.Applied() != top {
 			lacks = append(lacks, fmt.Sprintf("n%d has applied %d of %d", n.Seat, n.Machine.Applied(), top))
 		}
-		if n.Up && n.Replica != nil && n.Replica.Status(n.Clk.At(w.Now)).Vote == core.VoteDamaged {
+		if n.vote() == core.VoteDamaged {
 			lacks = append(lacks, fmt.Sprintf("n%d has not got its vote back", n.Seat))
 		}
 	}
@@ -280,12 +288,14 @@ func (l *Liveness) owed() core.Instance {
 func (l *Liveness) present() []*Node {
 	var all []*Node
 	for _, n := range l.W.Nodes {
-		if !n.LeftOut && n.Gap.heals() {
+		if n.present() {
 			all = append(all, n)
 		}
 	}
 	return all
 }
+
+func (n *Node) present() bool { return !n.LeftOut && !n.Off && n.Gap.heals() }
 
 // disagreement compares the states of nodes that have applied as much.
 func (l *Liveness) disagreement() string {
@@ -306,6 +316,6 @@ func (l *Liveness) disagreement() string {
 }
 
 func summary(s replica.Status) string {
-	return fmt.Sprintf("[%s %v ballot=%v promised=%v commit=%d applied=%d last=%d inflight=%d master=%q waiting=%q]",
-		s.Name, s.Role, s.Ballot, s.Promised, s.Commit, s.Applied, s.Last, s.InFlight, s.Master, s.Waiting)
+	return fmt.Sprintf("[%s %v ballot=%v promised=%v commit=%d applied=%d last=%d inflight=%d master=%q waiting=%q joining=%v]",
+		s.Name, s.Role, s.Ballot, s.Promised, s.Commit, s.Applied, s.Last, s.InFlight, s.Master, s.Waiting, s.Joining)
 }

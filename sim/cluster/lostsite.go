@@ -29,11 +29,11 @@ func (w *World) loseSite() {
 	}
 	w.sites++
 	c := w.Choose(choice.Identity{N: w.sites}, choice.DecideLoseSite, choice.Odds{PPM: w.Opts.LoseSite, Ways: w.Opts.Datacentres})
-	if c == 0 || w.Budget.Out() != 0 {
+	if c == 0 || !w.Budget.Steady() {
 		return
 	}
 	site := w.Opts.SeatsIn(c - 1)
-	if !w.Opts.Survives(site) {
+	if site&w.Voters() == 0 || !w.Opts.Elects(w.Voters(), site) {
 		return
 	}
 	w.Live.site = lostSite{name: w.Opts.Datacentre(core.Seat(c - 1))}

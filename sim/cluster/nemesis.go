@@ -4,7 +4,6 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/choice"
 	"github.com/openvstorage/arakoon-go/sim/config"
-	"github.com/openvstorage/arakoon-go/sim/oracle"
 	"github.com/openvstorage/arakoon-go/sim/simnet"
 	"github.com/openvstorage/arakoon-go/sim/trace"
 )
@@ -13,9 +12,10 @@ import (
 // whose number is the identity of what the decider puts in, so that emptying one
 // slot leaves all others as they were.
 type Nemesis struct {
-	W     *World
-	Cuts  []*simnet.Cut // under way
-	Wiped core.SeatSet  // voters that have lost their disks
+	W    *World
+	Cuts []*simnet.Cut // under way
+	// Ordered is the change of members that an operator waits for; nil: none.
+	Ordered *MemberOrder
 	// sourcesDie is how many of the next sources of snapshots do.
 	SourcesDie int
 	Outrun     *simnet.Cut // of the node that the others leave behind; nil: none was
@@ -35,6 +35,7 @@ func (m *Nemesis) Begin() {
 func (m *Nemesis) slot(n uint32) {
 	w := m.W
 	w.Checks.Overdue()
+	w.endExcuses()
 	m.operate(n)
 	m.mislead(n)
 	if w.Healed {
@@ -126,36 +127,6 @@ func (w *World) Kill(power bool, nodes ...*Node) {
 			n.losePower(choice.Identity{A: n.Id(), N: n.Deaths, B: 1})
 		}
 	}
-}
-
-// Wipe replaces a voter's disk by an empty one, if the cluster can stand it: a
-// majority of voters is left, and an entry was chosen, which proves that all of
-// them had adopted the genesis. Its process comes back as another member.
-func (w *World) Wipe(n *Node) {
-	out := core.SeatSet(0).With(n.Seat)
-	if w.Nemesis.Wiped != 0 || w.Opts.Learners.Has(n.Seat) || w.Nemesis.Away().Has(n.Seat) || !w.Budget.Recoverable(out|w.Budget.Out(), n, LosesNothing) {
-		return
-	}
-	w.Nemesis.Wiped = out
-	w.Counts[config.FaultWipe]++
-	if n.Up {
-		n.Deaths++
-		n.DieAs("to lose its disk", false)
-		w.Push(Event{At: w.Now + int64(w.Opts.Lease)/4, Kind: EvStart, Node: n.Id()})
-	}
-	n.ReplaceDisk()
-}
-
-// ReplaceDisk gives the node an empty disk. The old ledger stays known: its
-// promises were made, and a ballot may rest on them.
-func (n *Node) ReplaceDisk() {
-	n.W.Counts[config.FaultFilled] += uint64(n.Disk.Counters().Full)
-	old := *n.Ledger
-	n.W.Truth.Proposals.Retire(&old)
-	n.W.Truth.Steps.Wiped(n.Seat)
-	*n.Ledger = *oracle.NewLedger(n.Seat)
-	n.Disk, n.NoRoom = n.W.newDisk(), 0
-	n.Hurt, n.liedAt, n.Gap = false, nil, NoGap
 }
 
 // Restart ends a process and starts the next at once.

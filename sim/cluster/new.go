@@ -33,6 +33,7 @@ func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults, jud
 	w.Truth = NewTruth(&w.Opts, ledgers)
 	w.Checks = judge(w)
 	w.Truth.Proposals.Fresh = w.Watch.Proposed
+	w.Truth.Ghost.Changed = w.changed
 	return w
 }
 

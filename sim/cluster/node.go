@@ -27,6 +27,7 @@ type Node struct {
 	pace
 	losses
 	strayed
+	exchanges
 	looked
 	judged
 	Disk      *simdisk.Mem
@@ -37,6 +38,7 @@ type Node struct {
 	rates     uint32 // pieces of the clock so far
 	LeftOut   bool   // out of reach in the liveness phase
 	Gone      bool   // and down
+	Off       bool   // no member any more, and switched off
 	closing   bool   // a clean stop has come to its end: close when no job is out
 	ends      uint32 // of its processes inside an operation
 	turns     uint32
@@ -114,6 +116,7 @@ func (n *Node) Config() replica.Config {
 		Trace: func(_ core.Instant, e core.Event) { w.Checks.Traced(n, &e) },
 	}
 	w.Opts.Roles(&cfg.Core)
+	n.editFile(&cfg.Core)
 	w.Opts.Files(&cfg)
 	if w.Script.Config != nil {
 		w.Script.Config(n, &cfg)
@@ -124,7 +127,7 @@ func (n *Node) Config() replica.Config {
 // Start begins a new process. It may die inside, after any disk operation.
 func (n *Node) Start() {
 	w := n.W
-	if n.Up || n.Gone {
+	if n.Up || n.Gone || n.Off {
 		return
 	}
 	n.Life, n.Tended, n.unfrozen = n.Life+1, 0, 0
@@ -139,6 +142,7 @@ func (n *Node) Start() {
 		w.Script.Starts(n)
 	}
 	n.build()
+	n.updateFile()
 	w.Line(trace.Process, n.Id(), "start, life %d, speaks %d", n.Life, n.Speaks)
 	r, err := n.open()
 	if errors.Is(err, disk.ErrCrashed) {
@@ -163,6 +167,7 @@ func (n *Node) Start() {
 	n.Replica, n.Up, n.Late = r, true, false
 	n.MayStop = n.MayStop && (len(n.Disk.Stale()) > 0 || n.Disk.Owing())
 	w.Checks.Restarted(n)
+	n.Unopened = false
 	w.Watch.started(n)
 	w.Checks.Started(n)
 	if w.Script.Started != nil {

@@ -28,7 +28,8 @@ type losses struct {
 	NoRoom     int64  // its disk is full until this true time
 	fills      uint32 // how often it was
 	wounds     uint32 // losses of durable bytes that were drawn
-	Hurt       bool   // there was one
+	Hurt       bool   // there was one, or the disk is an older image
+	Rotten     bool   // there was one
 	liedAt     *Wound // where a sync lied; nil: none did
 	Gap        gap    // why it need not converge
 	Late       bool   // one of them may have lied: its log must be opened anew

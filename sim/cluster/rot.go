@@ -81,7 +81,7 @@ func (w *World) rot(class config.Fault, n *Node) {
 		return // something is pending there: another time
 	}
 	w.Counts[class]++
-	n.Hurt, n.Ledger.Hurt = true, true
+	n.Hurt, n.Rotten, n.Ledger.Hurt = true, true, true
 	n.LookAt = 0 // exact-recovery looks at the next sync: a start may soon write anew what is damaged
 	w.Line(trace.Disk, n.Id(), "%v at offset %d of %s", class, at.Off, at.Path)
 	n.Excuse(h.Gap)
@@ -197,7 +197,7 @@ func (n *Node) lieOnce(class config.Fault, id choice.Identity) {
 	w := n.W
 	w.Line(trace.Disk, n.Id(), "its next sync lies: %v", class)
 	n.Excuse(GapRepair)
-	n.Hurt, n.Ledger.Hurt, n.liedAt = true, true, &Wound{}
+	n.Hurt, n.Rotten, n.Ledger.Hurt, n.liedAt = true, true, true, &Wound{}
 	id.B = 2
 	n.evictLater(id)
 	id.B = 0

@@ -19,7 +19,7 @@ func SwapDisks(w *World, n *Node, span int64) {
 	}
 	s := &swapped{n, w.Nodes[(int(n.Seat)+1)%len(w.Nodes)]}
 	for _, n := range []*Node{s.one, s.two} {
-		if n.Hurt || n.Late || n.MayStop || n.NoRoom > w.Now || w.Nemesis.Wiped.Has(n.Seat) || n.Ledger.Incarnation.IsZero() {
+		if n.Hurt || n.Late || n.MayStop || n.NoRoom > w.Now || n.Unopened || n.Ledger.Incarnation.IsZero() {
 			return
 		}
 	}

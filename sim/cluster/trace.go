@@ -98,11 +98,15 @@ func (w *World) TraceMessage(node uint8, what string, env *core.Envelope) {
 	if !w.IsTold() {
 		return
 	}
+	epoch := ""
+	if env.Epoch != 0 {
+		epoch = fmt.Sprintf(" epoch=%d", env.Epoch)
+	}
 	arrow, other := "->", env.To
 	if what == "recv" {
 		arrow, other = "<-", env.From
 	}
-	w.Line(trace.Message, node, "%s %s n%d %s", what, arrow, other, oracle.Describe(env.Msg))
+	w.Line(trace.Message, node, "%s %s n%d %s%s", what, arrow, other, oracle.Describe(env.Msg), epoch)
 	if w.Listener != nil {
 		w.Listener.Message(what, env)
 	}

@@ -94,6 +94,7 @@ type Truth struct {
 	Ballots   *oracle.Ballots
 	Commits   *oracle.Commits
 	Applies   *oracle.Applies
+	Members   oracle.Members
 	Leases    oracle.Leases
 	Serving   oracle.Serving
 	Locality  oracle.Locality
@@ -111,10 +112,10 @@ type Truth struct {
 
 // NewTruth begins with disks on which nothing is.
 func NewTruth(opts *config.Options, ledgers []*oracle.Ledger) Truth {
-	g := oracle.NewGhost(core.Majority(opts.Voters()))
+	g := oracle.NewGhost(opts.Voters())
 	r := &oracle.Reference{Ghost: g}
 	return Truth{Ghost: g, Sends: oracle.NewExternalize(ledgers, g), Proposals: oracle.NewProposals(ledgers, g), Ballots: oracle.NewBallots(),
 		Commits: oracle.NewCommits(len(ledgers), g), Applies: oracle.NewApplies(len(ledgers), g), Leases: oracle.Leases{Holder: core.NoSeat},
 		Locality: oracle.Locality{Ghost: g, Opts: opts}, Reference: r, Digests: oracle.Digests{Reference: r}, Cache: tree.NewCache(0),
-		HandOvers: oracle.NewHandOvers(), Abstains: oracle.NewAbstains(opts), submissions: oracle.NewSubmissions(), orders: oracle.NewOrders(), Steps: oracle.NewSteps(opts)}
+		HandOvers: oracle.NewHandOvers(), Members: oracle.Members{Ghost: g, Ledgers: ledgers}, submissions: oracle.NewSubmissions(), orders: oracle.NewOrders(), Steps: oracle.NewSteps(opts)}
 }

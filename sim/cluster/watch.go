@@ -90,11 +90,11 @@ func (k *watch) Traced(n *Node, e *core.Event) {
 		k.handedOver, k.heir = k.w.Now, e.From
 	case core.ActCatchUp:
 		k.Hit(MarkCaughtUp)
-		k.hitIf(k.w.Nemesis.Wiped.Has(n.Seat), MarkWipedLearns)
+		k.hitIf(n.recent(), MarkWipedLearns)
 	case core.ActInstall:
 		s.installed, s.fetching = true, false
 		k.Hit(MarkSnapshot)
-		k.hitIf(k.w.Nemesis.Wiped.Has(n.Seat), MarkWipedLearns)
+		k.hitIf(n.recent(), MarkWipedLearns)
 	case core.ActSetting:
 		k.hitIf(k.w.Truth.Ghost.Waives(), MarkWaived)
 	default: // the others are too common to tell much
@@ -290,7 +290,7 @@ func (k *watch) outcomeUnknown(r *Request) {
 func (k *watch) finish() {
 	g := k.w.Truth.Ghost
 	for i := range g.Slots {
-		k.slot(&g.Slots[i], g.Quorum)
+		k.slot(&g.Slots[i], g.Configuration(core.Instance(i)))
 	}
 	for _, n := range k.w.Nodes {
 		for _, all := range n.Ledger.Accepted {
@@ -311,12 +311,12 @@ func (k *watch) finish() {
 	}
 }
 
-func (k *watch) slot(s *oracle.Slot, q core.Quorum) {
+func (k *watch) slot(s *oracle.Slot, c *oracle.Configuration) {
 	k.hitIf(len(s.Votes) >= 3, MarkThreeBallots)
 	k.hitIf(len(s.Values) >= 3, MarkThreeValues)
 	k.hitIf(s.Chosen && len(s.Values) > 1, MarkStrayValue)
 	for i := range s.Votes {
 		v := &s.Votes[i]
-		k.hitIf(s.Chosen && v.Ballot == s.Ballot && q.Met(v.Seats) && !q.Met(v.Seats&^k.w.Opts.Witnesses), MarkWitnessDecides)
+		k.hitIf(s.Chosen && v.Ballot == s.Ballot && c.Majority(v.Seats) && !c.Majority(v.Seats&^k.w.Opts.Witnesses), MarkWitnessDecides)
 	}
 }

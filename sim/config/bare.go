@@ -102,6 +102,7 @@ var BareThemes = []theme{
 		o.Delay, o.Lose, o.Sync, o.Batch = "exponential", 300_000, "disk", 300
 		o.Fault, o.Power, o.Lost, o.JobCrash, o.Period = choice.Million, choice.Million, 500_000, 50_000, 1
 	}},
+	{"bare members", bareMembers},
 }
 
 // bare leaves out even more than plain, and makes what is left small and quick.

@@ -11,12 +11,15 @@ func (o *Options) ComeBack() bool {
 	return o.Replay > 0 || o.Echo > 0 || o.Haunt > 0 || o.Delay == "late"
 }
 
+// DefaultDelta is how many instances behind its entry a change of voters is in force, unless the options say.
+const DefaultDelta = 2*core.DefaultAlpha + 64
+
 // Window is how many instances may be in flight. With the rule of localities an
 // operator's order goes beyond the window of updates, which may be full of what a lost
 // datacentre keeps from being chosen; as far as acceptors take one (core's reach).
 func (o *Options) Window() int {
 	if o.Rule == core.RuleLocality.String() {
-		return 2*core.DefaultAlpha + core.MaxSeats
+		return max(DefaultDelta, o.Delta)
 	}
 	return core.DefaultAlpha
 }
@@ -48,6 +51,9 @@ const MaxNodes = 7
 
 // NodeName returns the configured name of a node.
 func NodeName(seat core.Seat) string { return "n" + string('0'+rune(seat)) }
+
+// SeatOf returns the seat of the node with that name.
+func SeatOf(name string) core.Seat { return core.Seat(name[1] - '0') }
 
 // Campaigns: what is expected of a cluster whose disks lose durable data.
 const (

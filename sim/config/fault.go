@@ -63,6 +63,12 @@ const (
 	FaultWaive
 	FaultOutrun
 	FaultRollback
+	FaultLogLost
+	FaultUnmounted
+	FaultAdd
+	FaultRemove
+	FaultReplace
+	FaultPromote
 	SlotFaults // number of classes that fill slots
 )
 
@@ -119,6 +125,8 @@ const (
 	FaultAstray
 	FaultOlder
 	FaultPairs
+	FaultSwitchOff
+	FaultReadmitted
 	faultEnd
 )
 
@@ -168,7 +176,7 @@ var classes = [faultEnd]FaultClass{
 	FaultSlowDisk:      {Name: "slow-disk", Family: slowness, What: "every sync of a node takes long", Shows: "heartbeats go on while nothing becomes durable"},
 	FaultSyncError:     {Name: "sync-error", Family: disks, What: "the next sync of a node's disk goes wrong, in that node's way", Shows: "nobody knows what is durable"},
 	FaultFullDisk:      {Name: "full-disk", Family: disks, What: "a node's disk has no room for a while", Shows: "there is no room, and later there is again"},
-	FaultWipe:          {Name: "wipe", Family: damage, What: "a voter loses its disk; once per run, where a majority is left", Shows: "a voter is back without its promises"},
+	FaultWipe:          {Name: "wipe", Family: damage, What: "a node loses its disk, where a majority is left", Shows: "a voter is back without its promises"},
 	FaultDropMaster:    {Name: "drop-master", Family: people, What: "an operator tells the master to step down", Shows: "a lease is given up while it is in use"},
 	FaultClog:          {Name: "clog", Family: messages, What: "nothing reaches a node for a while, then all at once", Shows: "a long backlog arrives at once"},
 	FaultBridge:        {Name: "bridge", Family: cuts, What: "nodes are in two groups that only one node connects", Shows: "two groups have one voter in common"},
@@ -201,6 +209,14 @@ var classes = [faultEnd]FaultClass{
 	FaultWaive:         {Name: "waive", Family: cuts, What: "a datacentre loses its links, and an operator waives it", Shows: "updates wait for a datacentre until an operator gives it up"},
 	FaultOutrun:        {Name: "outrun", Family: cuts, What: "a node is isolated until all peers have truncated the log that it needs: it must take a snapshot", Shows: "a node needs a snapshot though its disk is whole"},
 	FaultRollback:      {Name: "rollback", Family: damage, What: "a voter gets an older image of its disk", Shows: "a whole disk in order, but an older one"},
+	FaultLogLost:       {Name: "log-lost", Family: damage, What: "a node loses its log, and keeps its store", Shows: "a node has a state, and neither a genesis nor promises"},
+	FaultUnmounted:     {Name: "unmounted", Family: damage, What: "a node runs on an empty disk for a while, then on its own again", Shows: "a disk is back that was taken for lost, and may have been replaced"},
+	FaultAdd:           {Name: "add", Family: people, What: "an operator adds a voter", Shows: "a majority needs a node that has never voted"},
+	FaultRemove:        {Name: "remove", Family: people, What: "an operator removes a member, or cancels that one is added", Shows: "fewer nodes are a majority, and a master may have no place among them"},
+	FaultReplace:       {Name: "replace", Family: people, What: "an operator replaces a voter by another node", Shows: "the majorities before and behind a boundary have no node in common"},
+	FaultPromote:       {Name: "promote", Family: people, What: "an operator adds a learner, or gives a learner or a replaced disk a vote", Shows: "the members change and the voters don't; a disk votes under a second id"},
+	FaultSwitchOff:     {Name: "switch-off", Family: effect, What: "a machine is switched off at the word that it is no member any more"},
+	FaultReadmitted:    {Name: "readmitted", Family: effect, What: "a voter whose disk has forgotten its promises gets a new member id"},
 	FaultLose:          {Name: "lose", Family: messages, What: "a message gets lost", Shows: "one message is missing, those around it aren't"},
 	FaultDuplicate:     {Name: "duplicate", Family: messages, What: "a message arrives twice", Shows: "one answer could count twice"},
 	FaultReorder:       {Name: "reorder", Family: messages, What: "a message overtakes an earlier one on its link", Shows: "the later word comes first"},

@@ -92,9 +92,11 @@ type Options struct {
 	Datacentres int          // nodes are dealt out to so many, in turn; 0: none is named
 	Rule        string       // "majority" or "locality"
 	Witnesses   core.SeatSet // vote, but serve no data
-	Learners    core.SeatSet // never vote
+	Learners    core.SeatSet // have no vote until an operator gives them one
 	Preferred   core.SeatSet // lead whenever they can
 	Masters     core.SeatSet // the only ones that may lead; none: any
+	Addresses   bool         // nodes have addresses, which the log keeps
+	Delta       int          // instances from a change of voters to its boundary; 0: the default
 
 	MaxEntries int // of a log segment; 0: no rule
 	Cache      int // bytes of log kept in memory; 0: the default, more than a run writes
@@ -300,6 +302,8 @@ var Fields = append([]field{
 	seatsField("learners", func(o *Options) *core.SeatSet { return &o.Learners }),
 	seatsField("preferred", func(o *Options) *core.SeatSet { return &o.Preferred }),
 	seatsField("masters", func(o *Options) *core.SeatSet { return &o.Masters }),
+	boolField("addresses", func(o *Options) *bool { return &o.Addresses }),
+	intField("delta", 0, 1000, func(o *Options) *int { return &o.Delta }),
 	intField("max-entries", 0, 1_000_000, func(o *Options) *int { return &o.MaxEntries }),
 	intField("cache", 0, 1<<30, func(o *Options) *int { return &o.Cache }),
 	intField("batch", 0, 1<<30, func(o *Options) *int { return &o.Batch }),

@@ -20,7 +20,7 @@ func (o *Options) Trim() {
 	}
 }
 
-// Voters returns the seats that the configuration wants as voters.
+// Voters returns the seats that found the cluster.
 func (o *Options) Voters() (set core.SeatSet) {
 	for s := range core.Seat(o.Nodes) {
 		if !o.Learners.Has(s) {
@@ -36,6 +36,14 @@ func (o *Options) Datacentre(s core.Seat) string {
 		return ""
 	}
 	return "dc" + string('0'+rune(int(s)%o.Datacentres))
+}
+
+// Address returns that of a node which has moved so often to another machine; "" if nodes have none.
+func (o *Options) Address(s core.Seat, moves int) string {
+	if !o.Addresses {
+		return ""
+	}
+	return fmt.Sprintf("10.0.%d.%d", moves, s)
 }
 
 // sameLaw says that messages between sites take as long as those within; farLaws
@@ -62,12 +70,12 @@ func (o *Options) DelayBetween(from, to core.Seat) string {
 func (o *Options) Roles(c *core.Config) {
 	c.Seats = make([]core.SeatConfig, o.Nodes)
 	for s := range core.Seat(o.Nodes) {
-		c.Seats[s] = core.SeatConfig{Name: NodeName(s), Datacentre: o.Datacentre(s), Learner: o.Learners.Has(s), Witness: o.Witnesses.Has(s)}
+		c.Seats[s] = core.SeatConfig{Name: NodeName(s), Datacentre: o.Datacentre(s), Learner: o.Learners.Has(s), Witness: o.Witnesses.Has(s), Address: o.Address(s, 0)}
 	}
 	if o.Rule == core.RuleLocality.String() {
 		c.Rule = core.RuleLocality
 	}
-	c.Masters, c.Preferred = o.Masters, o.Preferred
+	c.Masters, c.Preferred, c.Delta = o.Masters, o.Preferred, uint32(o.Delta)
 }
 
 // period returns the lease period in a node's configuration file.
@@ -130,40 +138,29 @@ func (o *Options) Files(c *replica.Config) {
 // clients send, and a few small ones.
 const roomBytes = 24_000
 
-// Standers returns the seats that may lead.
-func (o *Options) Standers() core.SeatSet {
-	set := o.Voters() &^ o.Witnesses
+// Standers returns those of some voters that may lead.
+func (o *Options) Standers(voters core.SeatSet) core.SeatSet {
+	set := voters &^ o.Witnesses
 	if o.Masters != 0 {
 		set &= o.Masters
 	}
 	return set
 }
 
-// Viable says whether the cluster can lead, and get updates chosen, with these
-// voters gone for good.
-func (o *Options) Viable(out core.SeatSet) bool {
-	left := o.Voters() &^ out
-	if 2*left.Len() <= o.Voters().Len() {
-		return false
-	}
-	if left&o.Standers() == 0 {
-		return false
-	}
-	if o.Rule != core.RuleLocality.String() {
-		return true
-	}
+// Viable says whether some voters can lead, and get updates chosen, with those that are out gone for good.
+func (o *Options) Viable(voters, out core.SeatSet) bool {
 	for d := range o.Datacentres {
-		if o.Lacks(left, d) {
+		if o.Rule == core.RuleLocality.String() && o.Lacks(voters, voters&^out, d) {
 			return false
 		}
 	}
-	return true
+	return o.Elects(voters, out)
 }
 
-// Survives says whether the others can lead, and are a majority, without a datacentre.
-func (o *Options) Survives(site core.SeatSet) bool {
-	left := o.Voters() &^ site
-	return left != o.Voters() && 2*left.Len() > o.Voters().Len() && left&o.Standers() != 0
+// Elects says whether the voters that are not out are a majority, and one of them may lead.
+func (o *Options) Elects(voters, out core.SeatSet) bool {
+	left := voters &^ out
+	return 2*left.Len() > voters.Len() && o.Standers(left) != 0
 }
 
 // SeatsIn returns the seats of a datacentre.
@@ -177,8 +174,8 @@ func (o *Options) SeatsIn(datacentre int) (set core.SeatSet) {
 }
 
 // Lacks reports whether a set has nobody of a datacentre that has voters.
-func (o *Options) Lacks(set core.SeatSet, datacentre int) bool {
-	return o.somebodyIn(o.Voters(), datacentre) && !o.somebodyIn(set, datacentre)
+func (o *Options) Lacks(voters, set core.SeatSet, datacentre int) bool {
+	return o.somebodyIn(voters, datacentre) && !o.somebodyIn(set, datacentre)
 }
 
 func (o *Options) somebodyIn(set core.SeatSet, datacentre int) bool {

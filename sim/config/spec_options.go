@@ -22,6 +22,7 @@ func SpecOptions(seed uint64) Options {
 	o.Pipeline, o.Room = 0, 0                    // what comes together is one instance, and there is less to tell
 	o.Campaign, o.Batch = campaignRecoverable, 0 // the spec's disk has all of a step or nothing
 	o.Flight = 0                                 // it proposes again in one step
+	o.Addresses, o.Delta = false, 0
 	specThemes[s.Below(len(specThemes))](&o, s)
 	return o
 }
@@ -65,6 +66,6 @@ func (o *Options) specCalm() {
 	o.Nodes, o.Leases, o.Fault, o.Orders = max(o.Nodes, 3), 8, choice.Million, 0
 }
 
-// specFaults take durable bytes, or whole disks.
-var specFaults = FaultSet(0).With(FaultWipe).With(FaultSwap).With(FaultFlip).With(FaultZeroed).With(FaultUnreadable).With(FaultCutShort).
-	With(FaultFileLost).With(FaultPhantom).With(FaultMisdirected).With(FaultRollback)
+// specFaults take durable bytes, or whole disks, or change the voters.
+var specFaults = (diskLosses | memberOrders).With(FaultSwap).With(FaultFlip).With(FaultZeroed).With(FaultUnreadable).With(FaultCutShort).
+	With(FaultFileLost).With(FaultPhantom).With(FaultMisdirected)

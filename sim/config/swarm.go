@@ -71,6 +71,9 @@ func Swarm(seed uint64) Options {
 		}
 	}
 	o.swarmTheme(seed)
+	if !Bare(seed) {
+		o.swarmMembers(choice.NamedStream(seed, "options/members"))
+	}
 	return o
 }
 

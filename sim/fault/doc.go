@@ -2,6 +2,7 @@
 // damaged disk. [Table] has a line for each; package config names and describes them, and package
 // cluster decides when they strike (nemesis.go there).
 //
-// shapes.go has the partitions, rollback.go an old image of a disk that comes back. Faults that
+// shapes.go has the partitions, disks.go disks that are lost, rollback.go an old image of one that
+// comes back, members.go an operator's changes of members. Faults that
 // strike single messages, syncs or reads are where these are made: in simnet, simdisk and cluster.
 package fault

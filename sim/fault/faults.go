@@ -28,7 +28,7 @@ var Table = cluster.Faults{
 	config.FaultSlowDisk:      {Strike: func(w *cluster.World, n *cluster.Node, span int64) { n.Slow = w.Now + span }},
 	config.FaultSyncError:     {Strike: func(w *cluster.World, n *cluster.Node, _ int64) { w.AtHome(n, n.FailSync) }},
 	config.FaultFullDisk:      {Strike: func(w *cluster.World, n *cluster.Node, span int64) { w.AtHome(n, func() { n.Fill(span) }) }},
-	config.FaultWipe:          {Strike: func(w *cluster.World, n *cluster.Node, _ int64) { w.Wipe(n) }, Counts: true},
+	config.FaultWipe:          {Strike: wipe, Counts: true},
 	config.FaultDropMaster:    {Strike: func(w *cluster.World, n *cluster.Node, _ int64) { w.DropMaster(n) }, AtMaster: true},
 	config.FaultClog:          {Strike: Clog},
 	config.FaultBridge:        {Strike: Bridge},
@@ -61,6 +61,12 @@ var Table = cluster.Faults{
 	config.FaultMisdirected:   {Strike: cluster.LieAs(config.FaultMisdirected), Counts: true},
 	config.FaultSwap:          {Strike: cluster.SwapDisks, Counts: true},
 	config.FaultRollback:      {Strike: rollBack, Counts: true, Weight: 3},
+	config.FaultLogLost:       {Strike: loseLog, Counts: true},
+	config.FaultUnmounted:     {Strike: unmount, Counts: true},
+	config.FaultAdd:           {Strike: add, Counts: true},
+	config.FaultRemove:        {Strike: remove, Counts: true},
+	config.FaultReplace:       {Strike: replace, Counts: true, Weight: 2},
+	config.FaultPromote:       {Strike: promote, Counts: true},
 }
 
 // KillSource lets the next node die that sends a chunk of a snapshot with more to

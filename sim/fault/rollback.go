@@ -13,12 +13,12 @@ import (
 // brings it back later: every byte is in order, and promises and votes are forgotten. What
 // others acknowledged meanwhile may rest on them, and nothing protects against an election
 // before somebody reminds the node; so it is only done where the others know all that is
-// forgotten, and after every lease that it granted is over. It is once per run.
+// forgotten, and after every lease that it granted is over.
 func rollBack(w *cluster.World, n *cluster.Node, span int64) {
 	if !mayRollBack(w, n) {
 		return
 	}
-	image, was, astray := n.Durable(), n.Ledger.Clone(), n.Astray
+	image, was, astray, exchanged := n.Durable(), n.Ledger.Clone(), n.Astray, n.Exchanged
 	w.Push(cluster.Event{At: w.Now + span, Kind: cluster.EvScript, Run: func() {
 		if w.Healed || !n.Up || !mayRollBack(w, n) {
 			return
@@ -26,7 +26,7 @@ func rollBack(w *cluster.World, n *cluster.Node, span int64) {
 		n.Deaths++
 		n.DieAs("to be rolled back", false)
 		w.Push(cluster.Event{At: w.Now + leaseOver*int64(w.Opts.Lease), Kind: cluster.EvScript, Run: func() {
-			if !n.Up && mayRollBack(w, n) && w.Budget.Recoverable(w.Budget.Out().With(n.Seat), n, cluster.LosesNothing) && othersKnow(&w.Budget, n, was) {
+			if !n.Up && !w.Healed && n.Exchanged == exchanged && mayRollBack(w, n) && w.Budget.MayForget(n) && othersKnow(w, n, was) {
 				becomes(n, image, was)
 				n.Astray = astray
 			}
@@ -39,12 +39,9 @@ func rollBack(w *cluster.World, n *cluster.Node, span int64) {
 // twice the period where periods are uneven.
 const leaseOver = 3
 
-// mayRollBack says whether the node is a voter with a disk in order, in a run in which
-// nobody has lost one.
+// mayRollBack says whether the node is a voter with a disk in order.
 func mayRollBack(w *cluster.World, n *cluster.Node) bool {
-	return w.Opts.Rule == core.RuleMajority.String() && w.Nemesis.Wiped == 0 && w.Counts[config.FaultRollback] == 0 &&
-		w.Truth.Ghost.Prefix > 0 && n.Ledger.Votes() && !w.Nemesis.Away().Has(n.Seat) &&
-		!n.Hurt && !n.Late && !n.MayStop && !n.Wire.Failed && n.NoRoom <= w.Now
+	return w.Truth.Ghost.Prefix > 0 && n.Ledger.Votes() && n.Sound()
 }
 
 // becomes gives the node an older image of its disk.
@@ -52,40 +49,40 @@ func becomes(n *cluster.Node, image *simdisk.Mem, was *oracle.Ledger) {
 	w := n.W
 	w.Counts[config.FaultRollback]++
 	w.Line(trace.Disk, n.Id(), "has the disk that it had when it held instance %d, of %d", was.Last, n.Ledger.Last)
-	old := *n.Ledger
-	w.Truth.Proposals.Retire(&old)
-	w.Truth.Steps.Wiped(n.Seat)
-	*n.Ledger = *was
-	n.Disk = image
-	n.Hurt, n.Ledger.Hurt, n.Ledger.Older = true, true, true
+	n.Forgot = core.Acknowledged{B: n.Ledger.Hard.Promised, Through: n.Ledger.Last}
+	was.Hurt, was.Older, was.Reminded = true, true, nil
+	n.Exchange(image, was)
 	n.Excuse(cluster.GapReadmission)
 }
 
 // othersKnow reports whether all that a node has promised and accepted since its ledger
 // was like that is known to so many others that each quorum has one of them.
-func othersKnow(b *cluster.LossBudget, n *cluster.Node, was *oracle.Ledger) bool {
-	if was.Hard.Promised != n.Ledger.Hard.Promised && b.W.Opts.ComeBack() {
+func othersKnow(w *cluster.World, n *cluster.Node, was *oracle.Ledger) bool {
+	promised := n.Ledger.Hard.Promised
+	if was.Hard.Promised != promised && w.Opts.ComeBack() {
 		return false // an Accept that it had refused may come again before anybody reminds it
 	}
-	all := core.Majority(b.W.Opts.Voters())
-	known := func(by func(o *cluster.Node) bool) bool {
-		without := b.W.Opts.Voters()
-		for _, o := range b.W.Nodes {
-			if o != n && o.Gap == cluster.NoGap && o.Ledger.Votes() && by(o) {
-				without &^= o.Self()
-			}
-		}
-		return !all.Met(without)
-	}
-	if !known(func(o *cluster.Node) bool { return !o.Ledger.Hard.Promised.Less(n.Ledger.Hard.Promised) }) {
+	if !known(w, n, n.Ledger.Hard.Commit+1, func(o *oracle.Ledger) bool { return !o.Hard.Promised.Less(promised) }) {
 		return false
 	}
 	for i := range core.Instance(len(n.Ledger.Accepted)) {
 		for _, h := range n.Ledger.Accepted[i] {
-			if !was.Holds(i, h.Ballot) && !known(func(o *cluster.Node) bool { return o.Ledger.Below >= i || o.Ledger.Holds(i, h.Ballot) }) {
+			if !was.Holds(i, h.Ballot) && !known(w, n, i, func(o *oracle.Ledger) bool { return o.Below >= i || o.Holds(i, h.Ballot) }) {
 				return false
 			}
 		}
 	}
 	return true
+}
+
+// known reports whether each majority of the voters of instance i has another one than n whose disk knows something.
+func known(w *cluster.World, n *cluster.Node, i core.Instance, knows func(*oracle.Ledger) bool) bool {
+	c := w.Truth.Ghost.Configuration(i)
+	without := c.Seats
+	for _, o := range w.But(n) {
+		if o.Gap == cluster.NoGap && o.Ledger.VotesAt(i) && knows(o.Ledger) {
+			without &^= o.Self()
+		}
+	}
+	return !c.Majority(without)
 }

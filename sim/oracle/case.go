@@ -50,7 +50,7 @@ func FirstOf(finds ...*Violation) *Violation {
 }
 
 // Three is the ghost of a cluster of three voters.
-func Three() *Ghost { return NewGhost(core.Majority(0b111)) }
+func Three() *Ghost { return NewGhost(0b111) }
 
 // Ballot names a ballot.
 func Ballot(round uint64, member core.MemberID) core.Ballot {

@@ -35,7 +35,7 @@ func forgotCase(what string, older bool, vote core.Message) Case {
 		x, v := voted()
 		x.ledgers[1].Hurt, x.ledgers[1].Older = true, flawed || older
 		held := core.Acknowledged{B: Ballot(2, 1), Through: 5}
-		v = FirstOf(v, x.Reminded(1, core.Acknowledged{B: held.B, Through: Pick[core.Instance](flawed || !older, 6, 5)}, held))
+		v = FirstOf(v, x.Reminded(1, 2, core.Acknowledged{B: held.B, Through: Pick[core.Instance](flawed || !older, 6, 5)}, held))
 		more := &Batch{Hard: core.HardState{Promised: Ballot(3, 1), LongestLease: time.Second}, Records: []core.Record{Entry(6, Ballot(2, 1), "f")}}
 		return FirstOf(v, x.ledgers[1].Add(more, x.ghost), x.ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, x.ghost),
 			x.Sent(From(0, &core.Heartbeat{B: Ballot(3, 1), Round: 1, Period: time.Second, First: 4})), x.Sent(From(1, vote)))
@@ -48,7 +48,7 @@ func acknowledgedCase(what string, more core.Acknowledged) Case {
 	return Case{Flaw: what + " that its node no longer holds", Play: func(flawed bool) *Violation {
 		x, v := voted()
 		held := core.Acknowledged{B: Ballot(2, 1), Through: 5}
-		return FirstOf(v, x.Reminded(1, Pick(flawed, more, held), held))
+		return FirstOf(v, x.Reminded(1, 2, Pick(flawed, more, held), held))
 	}}
 }
 

@@ -12,7 +12,6 @@ import (
 // would elect it again and again, while one that reaches a quorum waits.
 type Abstains struct {
 	gaveUp [config.MaxNodes]gaveUp
-	alone  bool // nobody else may lead
 }
 
 // gaveUp is when a process last did, by its own clock.
@@ -24,12 +23,9 @@ type gaveUp struct {
 // abstention is for how many lease periods.
 const abstention = 2
 
-// NewAbstains begins with a run.
-func NewAbstains(o *config.Options) Abstains { return Abstains{alone: o.Standers().Len() == 1} }
-
 // Traced judges an action of a process with such a lease period. One that hears of a
-// hand-over may stand at once.
-func (a *Abstains) Traced(seat core.Seat, life uint32, now core.Instant, period time.Duration, e *core.Event) *Violation {
+// hand-over may stand at once, and so may one that alone may lead.
+func (a *Abstains) Traced(seat core.Seat, life uint32, now core.Instant, period time.Duration, alone bool, e *core.Event) *Violation {
 	g := &a.gaveUp[seat]
 	switch e.Action {
 	case core.ActDrop:
@@ -37,7 +33,7 @@ func (a *Abstains) Traced(seat core.Seat, life uint32, now core.Instant, period 
 	case core.ActRelease:
 		*g = gaveUp{}
 	case core.ActStart:
-		if since := now.Sub(g.at); g.life == life && since < abstention*period && !a.alone {
+		if since := now.Sub(g.at); g.life == life && since < abstention*period && !alone {
 			return Violated("liveness", "n%d stood for election %s after it gave up its mastership; it should leave that to others for two lease periods of %s", seat, since, period)
 		}
 	default: // says nothing about it

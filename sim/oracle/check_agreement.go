@@ -15,7 +15,7 @@ func (g *Ghost) choose(i core.Instance, v Vote) *Violation {
 	}
 	if !s.Chosen {
 		s.Chosen, s.Digest, s.Ballot = true, v.Digest, v.Ballot
-		g.advance()
+		return g.advance()
 	}
 	return nil
 }

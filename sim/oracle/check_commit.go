@@ -40,6 +40,10 @@ func (c *Commits) Sent(env *core.Envelope) *Violation {
 		return c.entries(env.From, m)
 	case *core.StandNow:
 		return c.claim(env.From, m.Commit, "StandNow")
+	case *core.Report:
+		return c.claim(env.From, m.Applied, "Report")
+	case *core.ReportReply:
+		return c.claim(env.From, m.Commit, "ReportReply")
 	case *core.SnapshotOffer:
 		return c.claim(env.From, max(m.Commit, m.Instance), "SnapshotOffer")
 	case *core.Probe, *core.Identity, *core.Ask, *core.AskYes, *core.Prepare, *core.Fetch, *core.Release, *core.SnapshotFetch, *core.SnapshotChunk:
@@ -67,6 +71,9 @@ func (c *Commits) Observed(seat core.Seat, commit core.Instance) *Violation {
 	c.last[seat] = commit
 	return c.claim(seat, commit, "its status")
 }
+
+// Of returns the commit index that the present process of a seat reported last.
+func (c *Commits) Of(seat core.Seat) core.Instance { return c.last[seat] }
 
 // entries judges what a node hands out as chosen.
 func (c *Commits) entries(seat core.Seat, m *core.Entries) *Violation {

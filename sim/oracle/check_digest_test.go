@@ -9,7 +9,7 @@ import (
 )
 
 func TestFreezePointsAreTheSameEverywhere(t *testing.T) {
-	a := NewApplies(2, NewGhost(core.Majority(0b11)))
+	a := NewApplies(2, NewGhost(0b11))
 	_ = a.IsSame(0, 4, [32]byte{})
 	require.Nil(t, a.IsPoint(0, 4, true))
 	require.Nil(t, a.IsPoint(1, 4, true))

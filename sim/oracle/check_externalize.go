@@ -34,7 +34,7 @@ func (x *Externalize) Sent(env *core.Envelope) *Violation {
 	if l.forgot && votes(env.Msg) {
 		return Violated("durable-before-send", "n%d sent %s, though damage of its disk made it forget what it promised: it must not vote", l.seat, Describe(env.Msg))
 	}
-	if l.Reminded != nil && beyond(l.Reminded, env.Msg) {
+	if l.Reminded != nil && l.MemberAt(env.Epoch) <= l.void && beyond(l.Reminded, env.Msg) {
 		return Violated("durable-before-send", "n%d sent %s, though others told it that its disk has lost what it acknowledged: it must not vote", l.seat, Describe(env.Msg))
 	}
 	switch m := env.Msg.(type) {
@@ -55,7 +55,7 @@ func (x *Externalize) Sent(env *core.Envelope) *Violation {
 		return x.identity(l, m, env)
 	case *core.Release, *core.StandNow, *core.SnapshotOffer, *core.SnapshotFetch, *core.SnapshotChunk:
 		return nil
-	case *core.Probe, *core.Ask, *core.AskYes, *core.Behind, *core.Nack, *core.Chosen, *core.Fetch, *core.Entries:
+	case *core.Probe, *core.Ask, *core.AskYes, *core.Behind, *core.Nack, *core.Chosen, *core.Fetch, *core.Entries, *core.Report, *core.ReportReply:
 		return nil // they claim nothing about the sender's disk; commit-is-chosen looks at what they say is chosen
 	default:
 		panic("sim: a message that durable-before-send does not know")
@@ -124,7 +124,7 @@ func (x *Externalize) promise(l *Ledger, m *core.Promise, env *core.Envelope) *V
 // accepted wants every instance of the claim to be durable in the ballot: above
 // the sender's commit index, from the ballot's first proposal on.
 func (x *Externalize) accepted(l *Ledger, m *core.Accepted, env *core.Envelope) *Violation {
-	if !l.Votes() {
+	if !l.VotesAt(x.First[m.B]) {
 		return Violated("durable-before-send", "n%d sent %s, and it is no voter", l.seat, Describe(m))
 	}
 	for i := max(m.Commit+1, x.First[m.B]); i <= m.Through; i++ {
@@ -196,7 +196,7 @@ func AnswerRestsOn(g *Ghost, seat core.Seat, i core.Instance) *Violation {
 func DoneHere(g *Ghost, seat core.Seat, member core.MemberID, i core.Instance) *Violation {
 	s := g.slot(i)
 	for _, v := range s.Votes {
-		if v.Ballot.Member == member && g.Quorum.Met(v.Seats) {
+		if v.Ballot.Member == member && g.Configuration(i).Majority(v.Seats) {
 			return nil
 		}
 	}

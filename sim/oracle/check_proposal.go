@@ -42,6 +42,7 @@ func (p *Proposals) Sent(env *core.Envelope) *Violation {
 			continue
 		}
 		p.seen[proposal{m.B, i}] = digest
+		p.ghost.noteMembers(i, digest, value)
 		if p.Fresh != nil {
 			p.Fresh(env.From, m.B, i, digest)
 		}
@@ -59,12 +60,12 @@ func (p *Proposals) Sent(env *core.Envelope) *Violation {
 func (p *Proposals) safe(b core.Ballot, i core.Instance, digest uint64) bool {
 	var promised core.SeatSet
 	for _, l := range p.ledgers {
-		if l.Votes() && !l.Hard.Promised.Less(b) {
+		if l.VotesAt(i) && !l.Hard.Promised.Less(b) {
 			promised = promised.With(l.seat)
 		}
 	}
 	for q := promised; q != 0; q = (q - 1) & promised {
-		if p.ghost.Quorum.Met(q) && p.allows(q, b, i, digest) {
+		if p.ghost.Configuration(i).Majority(q) && p.allows(q, b, i, digest) {
 			return true
 		}
 	}
@@ -75,7 +76,7 @@ func (p *Proposals) allows(q core.SeatSet, b core.Ballot, i core.Instance, diges
 	var top Held
 	found := false
 	for _, l := range p.ledgers {
-		if !q.Has(l.seat) || !l.Votes() {
+		if !q.Has(l.seat) || !l.VotesAt(i) {
 			continue
 		}
 		if h, ok := l.voted(i, b); ok && (!found || top.Ballot.Less(h.Ballot)) {

@@ -1,7 +1,5 @@
 package oracle
 
-import "github.com/openvstorage/arakoon-go/core"
-
 // Rests is the part of check exact-recovery about commit indexes: what a durable one says is chosen is
 // durable with it, in the log or under a snapshot or checkpoint. Else a power loss at the
 // wrong moment leaves a node that knows that something is chosen, and not what. A look at an
@@ -11,20 +9,10 @@ func (l *Ledger) Rests(g *Ghost) *Violation {
 		if !l.HeldChosen(i, g) {
 			return Violated("exact-recovery", "n%d logged that instance %d is chosen, and holds no value for it", l.seat, i)
 		}
-		if g.isWaiver(i) && l.setting < i {
-			return Violated("exact-recovery", "n%d logged that instance %d is chosen, and not the locality setting that follows from it", l.seat, i)
+		if g.setting(i).At == i && l.setting < i {
+			return Violated("exact-recovery", "n%d logged that instance %d is chosen, and not the setting that follows from it", l.seat, i)
 		}
 	}
 	l.rested = max(l.rested, l.Hard.Commit)
 	return nil
-}
-
-// isWaiver reports whether what is chosen at i is an operator's order about a datacentre.
-func (g *Ghost) isWaiver(i core.Instance) bool {
-	for w := range g.chosenWaivers {
-		if w.instance == i {
-			return true
-		}
-	}
-	return false
 }

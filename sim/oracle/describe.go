@@ -53,6 +53,10 @@ func Describe(msg core.Message) string {
 	case *core.SnapshotChunk:
 		return fmt.Sprintf("SnapshotChunk instance=%d gone=%t begin=%t done=%t after=%08x bytes=%d", m.Instance, m.Gone, m.Begin, m.Done,
 			m.After, len(m.Bytes))
+	case *core.Report:
+		return fmt.Sprintf("Report applied=%d void=%d marks=%d", m.Applied, m.VoidID, len(m.Marks))
+	case *core.ReportReply:
+		return fmt.Sprintf("ReportReply commit=%d", m.Commit)
 	default:
 		panic(fmt.Sprintf("sim: message %T", msg))
 	}
@@ -91,4 +95,4 @@ func describeEntries(entries []core.Entry) string {
 // MessageNames are the kinds of messages by number.
 var MessageNames = [...]string{"", "Probe", "Identity", "Ask", "AskYes", "Prepare", "Promise", "Behind", "Nack", "Accept",
 	"Accepted", "Chosen", "Heartbeat", "HeartbeatReply", "Fetch", "Entries", "Release", "StandNow", "SnapshotOffer",
-	"SnapshotFetch", "SnapshotChunk"}
+	"SnapshotFetch", "SnapshotChunk", "Report", "ReportReply"}

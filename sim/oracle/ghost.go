@@ -5,16 +5,25 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/choice"
+	"github.com/openvstorage/arakoon-go/sim/config"
 )
 
 // Ghost knows what no node can know: which values are chosen. It counts what is
-// durable on the disks of the first voters, never what a node claims.
+// durable on the disks of each instance's voters, never what a node claims.
 type Ghost struct {
-	Quorum core.Quorum
 	Slots  []Slot // by instance, from 1 on; slot 0 is unused
 	Prefix core.Instance
 
-	waivers []waiver // by instance
+	Genesis        *core.Genesis        // nil until a disk holds one
+	Delta          core.Instance        // a change of voters is in force so many instances behind its entry
+	Configurations []*Configuration     // all that are chosen, the founders first
+	Changed        func(*Configuration) // hears of each later one; may be nil
+
+	waivers  []waiver                      // that some disk holds
+	settings []core.Setting                // after each control entry through Prefix, behind the zero one
+	open     []proposedMembers             // may yet be chosen
+	lastID   core.MemberID                 // the highest that was given
+	ballots  map[core.Ballot]core.Instance // where the configuration of each begins; never ranged over
 }
 
 // Slot is what the disks say about one instance.
@@ -39,8 +48,11 @@ type Vote struct {
 	Seats  core.SeatSet
 }
 
-// NewGhost counts votes by this quorum.
-func NewGhost(q core.Quorum) *Ghost { return &Ghost{Quorum: q, Slots: make([]Slot, 1, 256)} }
+// NewGhost counts the votes of these seats until a disk holds a genesis.
+func NewGhost(founders core.SeatSet) *Ghost {
+	return &Ghost{Slots: make([]Slot, 1, 256), Delta: config.DefaultDelta, Configurations: []*Configuration{{Seats: founders}},
+		settings: make([]core.Setting, 1), ballots: map[core.Ballot]core.Instance{}}
+}
 
 func (g *Ghost) slot(i core.Instance) *Slot {
 	for core.Instance(len(g.Slots)) <= i {
@@ -59,6 +71,7 @@ func (g *Ghost) Note(i core.Instance, digest uint64, value core.Value) {
 	}
 	s.Values = append(s.Values, candidate{digest, value})
 	g.noteWaiver(i, digest, value)
+	g.noteMembers(i, digest, value)
 }
 
 // Value returns the value chosen at i, one of 1..prefix.
@@ -75,16 +88,21 @@ func (g *Ghost) Value(i core.Instance) core.Value {
 // Record counts that seat holds (b, digest) durably at instance i.
 func (g *Ghost) Record(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) *Violation {
 	seats, found := g.vote(seat, i, b, digest)
-	if !g.Quorum.Met(seats) {
+	found = Earlier(found, g.within(seat, b, i))
+	if !g.Configuration(i).Majority(seats) {
 		return found
 	}
 	return Earlier(found, g.choose(i, Vote{b, digest, seats}))
 }
 
-func (g *Ghost) advance() {
+// advance moves the prefix, and takes in what its new values say about the cluster.
+func (g *Ghost) advance() (found *Violation) {
 	for int(g.Prefix)+1 < len(g.Slots) && g.Slots[g.Prefix+1].Chosen {
-		g.Prefix++
+		if g.Prefix++; len(g.Slots[g.Prefix].Values) > 0 { // cases made by hand may have digests only
+			found = Earlier(found, g.fold(g.Prefix, g.Value(g.Prefix)))
+		}
 	}
+	return found
 }
 
 // Chosen returns the digest of the value chosen at i, if one is.

@@ -11,6 +11,7 @@ import (
 // lives as long as the directory: restarts don't touch it.
 type Ledger struct {
 	seat        core.Seat
+	ghost       *Ghost // nil until it holds a genesis
 	Incarnation core.Incarnation
 	Hard        core.HardState
 	Genesis     *core.Genesis
@@ -26,6 +27,7 @@ type Ledger struct {
 	forgot   bool                      // and with the damaged ones a promise, or the length of a grant
 	again    map[core.Instance]Held    // what it was told since is chosen; in any ballot, for a damaged node votes for nothing
 	Reminded *core.Acknowledged        // what the node held when it was told that this is less than it acknowledged; nil: it wasn't
+	void     core.MemberID             // under which it had acknowledged that
 	Places   map[uint64]*segmentPlaces // where it all stands, by segment
 	setting  core.Instance             // of the newest locality setting
 	Below    core.Instance             // no entry need be here through this one: the store has it
@@ -130,7 +132,8 @@ func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *Ghost) 
 			return Violated("exact-recovery", "n%d logged a genesis that does not decode: %v", l.seat, err)
 		}
 		l.Founded = l.Founded || l.Genesis == nil
-		l.Genesis = genesis
+		l.Genesis, l.ghost = genesis, g
+		return g.found(l.seat, genesis)
 	case core.RecordAdopted:
 		if len(r.Bytes) != 8 {
 			return Violated("exact-recovery", "n%d logged an adoption of %d bytes", l.seat, len(r.Bytes))
@@ -175,19 +178,31 @@ func (l *Ledger) addEntry(i core.Instance, b core.Ballot, digest uint64, before,
 		found = l.above(before, i, b)
 	}
 	l.Accepted[i] = append(l.Accepted[i], Held{b, digest, known && b.Less(after)})
-	if !l.Votes() {
+	if !l.VotesAt(i) {
 		return found
 	}
 	return Earlier(found, g.Record(l.seat, i, b, digest))
 }
 
-// Votes reports whether this directory is a first voter's: whatever its node
-// says, only such a one's entries count.
-func (l *Ledger) Votes() bool {
-	return l.MemberOf(l.Genesis)
+// MemberAt returns the id under which this directory decides instance i; 0 if it doesn't.
+func (l *Ledger) MemberAt(i core.Instance) core.MemberID {
+	if l.ghost == nil {
+		return 0
+	}
+	if v := l.ghost.Configuration(i).Voter(l.seat); v.Incarnation == l.Incarnation {
+		return v.ID
+	}
+	return 0
 }
 
-// MemberOf reports whether the disk belongs to a voter of the cluster.
+// VotesAt reports whether this directory is a voter's at instance i: whatever its node
+// says, only such a one's entries count.
+func (l *Ledger) VotesAt(i core.Instance) bool { return l.MemberAt(i) != 0 }
+
+// Votes reports whether it is a voter's at the first instance that is not chosen.
+func (l *Ledger) Votes() bool { return l.ghost != nil && l.VotesAt(l.ghost.Prefix+1) }
+
+// MemberOf reports whether the disk belongs to a founder of the cluster.
 func (l *Ledger) MemberOf(g *core.Genesis) bool {
 	v, ok := l.Voter(g)
 	return ok && v.Incarnation == l.Incarnation

@@ -4,19 +4,19 @@ import "github.com/openvstorage/arakoon-go/core"
 
 // Part of check durable-before-send: a disk may be an older image of itself, and only others can
 // tell. A node that hears that it acknowledged more than it holds has forgotten it, and must not
-// vote from then on. A node that has lost entries by damage knows which, and may vote when it has
+// vote under its member id from then on. A node that has lost entries by damage knows which, and may vote when it has
 // them again. On a disk that nothing has happened to, nobody may hold less.
 
-// Reminded takes in what a peer tells a node that it acknowledged, and what the node held
+// Reminded takes in what a peer tells a node that it acknowledged under a member id, and what the node held
 // when it heard that.
-func (x *Externalize) Reminded(seat core.Seat, acked, held core.Acknowledged) *Violation {
+func (x *Externalize) Reminded(seat core.Seat, id core.MemberID, acked, held core.Acknowledged) *Violation {
 	l := x.ledgers[seat]
-	if l.Reminded != nil || !held.B.Less(acked.B) && acked.Through <= held.Through {
+	if l.Reminded != nil && id <= l.void || !held.B.Less(acked.B) && acked.Through <= held.Through {
 		return nil
 	}
 	switch {
 	case l.Older:
-		l.Reminded = &held
+		l.Reminded, l.void = &held, id
 	case !l.Hurt:
 		return Violated("durable-before-send", "n%d's disk holds the promise of ballot %v and instances through %d, and it has acknowledged ballot %v and instance %d", seat, held.B, held.Through, acked.B, acked.Through)
 	}

@@ -117,6 +117,8 @@ func excuseWords(n *cluster.Node) string {
 	switch {
 	case n.Gap != cluster.NoGap:
 		return n.Gap.String()
+	case n.Off:
+		return "removed, and switched off"
 	case n.LeftOut:
 		return "left out for good"
 	default:
@@ -127,18 +129,19 @@ func excuseWords(n *cluster.Node) string {
 // lookAtBudget says what of the fault budget is used.
 func (t *Timeline) lookAtBudget() {
 	w := t.w
+	voters := w.Voters()
 	out, spare := w.Budget.Out(), core.SeatSet(0)
 	for _, n := range w.Nodes {
 		if n.LeftOut {
 			out = out.With(n.Seat)
 		}
 	}
-	if out == t.out && w.Budget.Overdrawn == t.overdrawn && len(t.Budget) > 0 {
+	if out == t.out && voters == t.voters && w.Budget.Overdrawn == t.overdrawn && len(t.Budget) > 0 {
 		return
 	}
-	t.out, t.overdrawn = out, w.Budget.Overdrawn
+	t.out, t.voters, t.overdrawn = out, voters, w.Budget.Overdrawn
 	for _, n := range w.Nodes {
-		if !out.Has(n.Seat) && !w.Opts.Learners.Has(n.Seat) && w.Opts.Viable(out.With(n.Seat)) {
+		if !out.Has(n.Seat) && voters.Has(n.Seat) && w.Budget.Viable(out.With(n.Seat)) {
 			spare = spare.With(n.Seat)
 		}
 	}

@@ -30,6 +30,7 @@ type Timeline struct {
 	calls     []int              // by client: index of its open call; -1: none
 	current   []*cluster.Request // by client
 	links     [config.MaxNodes][config.MaxNodes]bool
+	voters    core.SeatSet
 	out       core.SeatSet
 	overdrawn bool
 	frozen    bool // the run has failed: what the rest of the event does to the nodes hides why

@@ -1,0 +1,142 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/sim/config"
+	"github.com/openvstorage/arakoon-go/sim/trace"
+)
+
+// MemberOrder is a change of members that an operator waits for. It is repeated, to any node that
+// takes itself for the master, until one says that it is done, or refuses it.
+type MemberOrder struct {
+	core.Order
+	Back    int64  // the old machine is switched on again after so long; 0: it stays off
+	Done    bool   // a node has said so
+	Said    string // what it waits for, or why it was refused
+	waiting bool   // for an answer
+	tries   int
+}
+
+var verbWords = map[core.Verb]string{ // never ranged over
+	core.VerbAdd: "add", core.VerbAddLearner: "add learner", core.VerbPromote: "promote", core.VerbReplace: "replace", core.VerbRemove: "remove"}
+
+func (o *MemberOrder) String() string {
+	if o.Old != "" {
+		return fmt.Sprintf("replace %s by %s", o.Old, o.Node.Name)
+	}
+	return verbWords[o.Verb] + " " + o.Node.Name
+}
+
+// voters names the node that gets a vote by the order, and the one that has none after it; "": nobody.
+func (o *MemberOrder) voters() (in, out string) {
+	switch o.Verb {
+	case core.VerbRemove:
+		return "", o.Node.Name
+	case core.VerbAddLearner:
+		return "", ""
+	default:
+		return o.Node.Name, o.Old
+	}
+}
+
+// Name is what the cluster calls the node.
+func (n *Node) Name() string { return config.NodeName(n.Seat) }
+
+// Order words an order about a node; old is the one that it replaces, else nil.
+func (n *Node) Order(verb core.Verb, old *Node) *MemberOrder {
+	opts := &n.W.Opts
+	o := &MemberOrder{Order: core.Order{Verb: verb, Node: core.Member{Name: n.Name(), Datacentre: opts.Datacentre(n.Seat),
+		Witness: opts.Witnesses.Has(n.Seat), Address: opts.Address(n.Seat, n.Moves)}}}
+	if old != nil {
+		o.Old = old.Name()
+	}
+	return o
+}
+
+// MayOrder reports whether the cluster survives an order, in the place of the one under way.
+func (b *LossBudget) MayOrder(o *MemberOrder) bool {
+	m := &b.W.Nemesis
+	before := m.Ordered
+	if b.W.Truth.Ghost.Prefix == 0 || before != nil && before.waiting {
+		return false
+	}
+	m.Ordered = o
+	defer func() { m.Ordered = before }()
+	return b.Viable(b.Out())
+}
+
+// ChangeMembers has the operator give an order. A machine that is to join is switched on first.
+func (w *World) ChangeMembers(o *MemberOrder) {
+	w.note(trace.Fault, int(config.SeatOf(o.Node.Name)), "an operator orders: %s", o)
+	if o.Verb != core.VerbRemove {
+		w.Named(o.Node.Name).switchOn()
+	}
+	w.Nemesis.Ordered = o
+	w.repeat(o)
+}
+
+// repeat asks ten times in a lease period, but not while a cluster is watched at rest.
+func (w *World) repeat(o *MemberOrder) {
+	if w.Nemesis.Ordered != o {
+		return
+	}
+	w.Push(Event{At: w.Now + int64(w.Opts.Lease)/10, Kind: EvScript, Run: func() { w.repeat(o) }})
+	o.tries++
+	for k := range w.Nodes {
+		if n := w.Nodes[(k+o.tries)%len(w.Nodes)]; n.Led && !o.waiting && w.Live.calm.since == 0 {
+			o.waiting = true
+			ask := func(r *replica.Replica, now core.Instant, tag any) { r.ChangeMembers(now, o.Order, tag) }
+			w.Give(n, ask, func(r *Request) { w.ordered(o, r) })
+		}
+	}
+}
+
+// ordered takes an answer in.
+func (w *World) ordered(o *MemberOrder, r *Request) {
+	o.waiting = false
+	switch {
+	case r.Outcome == Success:
+		w.Nemesis.Ordered, o.Done = nil, true
+		w.done(o, core.Seat(r.Node))
+	case r.Outcome == Unknown, errors.As(r.err, new(*replica.Pending)):
+		o.Repeated, o.Said = true, r.Refused
+	case r.err != nil && r.Refused != core.ReasonNotMaster:
+		w.Nemesis.Ordered, o.Said = nil, r.Refused
+	}
+}
+
+// done takes a node at its word: the old machine loses power at that very instant.
+func (w *World) done(o *MemberOrder, said core.Seat) {
+	in, out := o.voters()
+	w.note(trace.Fault, int(said), "n%d says that this is done: %s", said, o)
+	w.Report(w.Truth.Ghost.Done(said, w.seatsOf(in), w.seatsOf(out)))
+	if out == "" {
+		return
+	}
+	n := w.Named(out)
+	w.Counts[config.FaultSwitchOff]++
+	if n.Off = true; n.Up {
+		w.Kill(true, n)
+	}
+	if o.Back > 0 {
+		w.Later(o.Back, n.switchOn)
+	}
+}
+
+func (w *World) seatsOf(name string) core.SeatSet {
+	if name == "" {
+		return 0
+	}
+	return w.Named(name).Self()
+}
+
+func (n *Node) switchOn() {
+	if n.Off {
+		n.Off = false
+		n.W.Push(Event{At: n.W.Now, Kind: EvStart, Node: n.Id()})
+	}
+}

@@ -1,0 +1,65 @@
+package config
+
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/choice"
+)
+
+// MemberFaults are the classes that change who votes, and what they lead to.
+var MemberFaults = []Fault{FaultWipe, FaultLogLost, FaultUnmounted, FaultRollback, FaultReadmitted, FaultAdd, FaultRemove, FaultReplace, FaultPromote, FaultSwitchOff}
+
+// Those of them that take a disk's promises, and those that are an operator's.
+const (
+	diskLosses   FaultSet = 1<<FaultWipe | 1<<FaultLogLost | 1<<FaultUnmounted | 1<<FaultRollback
+	memberOrders FaultSet = 1<<FaultAdd | 1<<FaultRemove | 1<<FaultReplace | 1<<FaultPromote
+)
+
+// swarmMembers lets disks and members come and go in one run of six, whatever else it is about.
+// In the others no operator changes the voters: there a cluster keeps the size that was drawn.
+func (o *Options) swarmMembers(s *choice.Stream) {
+	o.Faults &^= memberOrders
+	o.Addresses = s.Below(2) == 0
+	if s.Below(6) == 0 {
+		o.Faults |= memberOrders | diskLosses&FaultSet(s.Next())
+		o.addSpares(s.Below(3))
+	}
+	o.swarmDelta(s)
+}
+
+// swarmDelta mostly brings boundaries near, so that a run has more of them. Waivers need the room
+// of the default, and the build before knows no other.
+func (o *Options) swarmDelta(s *choice.Stream) {
+	if o.Rule != core.RuleLocality.String() && o.Older == 0 {
+		o.Delta = choice.Pick(s, 0, core.DefaultAlpha+1, core.DefaultAlpha+1, 24)
+	}
+}
+
+// addSpares adds machines that are learners by their files.
+func (o *Options) addSpares(n int) {
+	for ; n > 0 && o.Nodes < MaxNodes; n-- {
+		o.Learners = o.Learners.With(core.Seat(o.Nodes))
+		o.Nodes++
+	}
+}
+
+// bareMembers is the focused run in which disks or members come and go, beside one other kind of trouble.
+func bareMembers(o *Options, s *choice.Stream) {
+	o.calm(choice.Pick(s, FaultRestart, FaultPower, FaultPowerAll, FaultIsolate, FaultIsolateMaster, FaultPauseMaster, FaultMasterLink, FaultDropMaster))
+	o.Lease, o.Leases, o.Fault, o.Addresses = 200*time.Millisecond, 16, choice.Million, true
+	o.Faults |= choice.Pick(s, diskLosses, memberOrders, diskLosses|memberOrders)
+	if o.Faults&memberOrders != 0 {
+		o.Nodes = choice.Pick(s, 1, 2, 3, 3)
+		o.addSpares(1 + s.Below(2))
+	}
+	if s.Below(3) == 0 {
+		o.Datacentres, o.Rule = choice.Pick(s, 2, 3), core.RuleLocality.String()
+	}
+	if s.Below(3) == 0 {
+		o.shortLog()
+	}
+	o.Delay, o.Sync, o.Lose = choice.Pick(s, "local", "lan", "distant"), choice.Pick(s, "fast", "slow"), choice.Pick(s, 0, 0, 100_000)
+	o.Clients, o.Ops, o.Period, o.JobCrash, o.LeaveOut = 2, 40, 10, choice.Pick(s, 0, 0, 10_000), s.Below(3) == 0
+	o.swarmDelta(s)
+}
