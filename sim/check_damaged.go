@@ -22,7 +22,7 @@ func judgeHurt(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 		return refusal(n, err)
 	}
 	checkpoint, _ := store.Checkpoints()
-	opened, err := openImage(n, d, checkpoint, store.Installed())
+	opened, err := openImage(n, d, store)
 	if err != nil {
 		return refusal(n, err)
 	}

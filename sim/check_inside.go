@@ -74,7 +74,7 @@ func insideLeft(n *cluster.Node, left string) *oracle.Violation {
 	if v := judgeStore(n, d); v != nil {
 		return v
 	}
-	opened, err := openImage(n, d, n.Judged.Checkpoint, n.Judged.Installed)
+	opened, err := openImage(n, d, n.Judged.Store)
 	if err != nil {
 		return oracle.Violated("exact-recovery", "after a power loss in the midst of a job or a start n%d should open its log, and could not: %v", n.Seat, err)
 	}

@@ -39,7 +39,7 @@ func judgeImage(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 	}
 	store := &n.Judged
 	checkpoint := store.Checkpoint
-	opened, err := openImage(n, d, checkpoint, store.Installed)
+	opened, err := openImage(n, d, store.Store)
 	if err != nil {
 		return oracle.Violated("exact-recovery", "after a power loss now n%d should open its log, and could not: %v", n.Seat, err)
 	}
@@ -61,8 +61,8 @@ func judgeImage(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 const wholeOpen = 8
 
 // openImage returns what a start would find in the log on an image of the node's disk.
-func openImage(n *cluster.Node, d *simdisk.Mem, checkpoint core.Instance, installed bool) (*tlog.Opened, error) {
-	o := imageOptions(n, checkpoint, installed)
+func openImage(n *cluster.Node, d *simdisk.Mem, store core.StateMachine) (*tlog.Opened, error) {
+	o := imageOptions(n, store)
 	if n.Images++; n.Images%wholeOpen != 0 {
 		return tlog.Inspect(d, o)
 	}
@@ -77,9 +77,11 @@ func openImage(n *cluster.Node, d *simdisk.Mem, checkpoint core.Instance, instal
 }
 
 // imageOptions are those with which the log on an image of the node's disk is opened.
-func imageOptions(n *cluster.Node, checkpoint core.Instance, installed bool) tlog.Options {
+func imageOptions(n *cluster.Node, store core.StateMachine) tlog.Options {
 	dice := choice.NamedStream(n.W.Seed, "recovery check")
-	return tlog.Options{Dir: cluster.LogDir, ClusterID: oracle.ClusterID, Node: config.NodeName(n.Seat), Rand: dice.Fill, Checkpoint: checkpoint, Installed: installed}
+	o := tlog.Options{Dir: cluster.LogDir, ClusterID: oracle.ClusterID, Node: config.NodeName(n.Seat), Rand: dice.Fill}
+	o.Beside(store)
+	return o
 }
 
 // sound wants each checksum of a log right, and that its segments say the same of each
@@ -98,11 +100,10 @@ func knowsSettings(n *cluster.Node, store *cluster.JudgedStore, opened *tlog.Ope
 		return nil
 	}
 	g := n.W.Truth.Ghost
-	if v := g.Knows(fmt.Sprintf("n%d's checkpoint", n.Seat), store.Setting, store.Checkpoint); v != nil {
+	if v := g.Knows(fmt.Sprintf("n%d's checkpoint", n.Seat), store.Store.Setting(), store.Checkpoint); v != nil {
 		return v
 	}
-	both := core.NewestSetting(opened.Restored.Setting, store.Setting)
-	return g.Knows(fmt.Sprintf("n%d", n.Seat), both, opened.Restored.Commit)
+	return g.Knows(fmt.Sprintf("n%d", n.Seat), opened.Restored.Setting, opened.Restored.Commit)
 }
 
 // judgeStore checks every page of a store file and what it holds, once per content.
@@ -130,6 +131,6 @@ func judgeStore(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 		}
 	}
 	checkpoint, _ := store.Checkpoints()
-	n.Judged = cluster.JudgedStore{Known: true, Version: version, Astray: n.Astray, Checkpoint: checkpoint, Installed: store.Installed(), Setting: store.Setting()}
+	n.Judged = cluster.JudgedStore{Known: true, Version: version, Astray: n.Astray, Checkpoint: checkpoint, Store: store}
 	return nil
 }

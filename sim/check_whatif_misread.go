@@ -68,7 +68,7 @@ func startAstray(n *cluster.Node, d *simdisk.Mem, read int, shift int64) (given 
 	before := d.Counters().Reads
 	d.Misread(read, shift)
 	for k := range given {
-		log, opened, err := tlog.Open(d, imageOptions(n, n.Judged.Checkpoint, n.Judged.Installed))
+		log, opened, err := tlog.Open(d, imageOptions(n, n.Judged.Store))
 		if err != nil {
 			return given, 0, err
 		}

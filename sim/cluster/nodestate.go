@@ -62,8 +62,7 @@ type JudgedStore struct {
 	Version    simdisk.Version
 	Astray     bool // only its pages were judged
 	Checkpoint core.Instance
-	Installed  bool
-	Setting    []byte
+	Store      core.StateMachine // on an image of the disk
 }
 
 // looked is what the checks that open copies of a disk remember of a node: when each looks again.

@@ -23,7 +23,7 @@ func (o *Options) swarmMembers(s *choice.Stream) {
 	o.Addresses = s.Below(2) == 0
 	if s.Below(6) == 0 {
 		o.Faults |= memberOrders | diskLosses&FaultSet(s.Next())
-		o.addSpares(s.Below(3))
+		o.AddSpares(s.Below(3))
 	}
 	o.swarmDelta(s)
 }
@@ -36,8 +36,8 @@ func (o *Options) swarmDelta(s *choice.Stream) {
 	}
 }
 
-// addSpares adds machines that are learners by their files.
-func (o *Options) addSpares(n int) {
+// AddSpares adds machines that are learners by their files.
+func (o *Options) AddSpares(n int) {
 	for ; n > 0 && o.Nodes < MaxNodes; n-- {
 		o.Learners = o.Learners.With(core.Seat(o.Nodes))
 		o.Nodes++
@@ -51,7 +51,7 @@ func bareMembers(o *Options, s *choice.Stream) {
 	o.Faults |= choice.Pick(s, diskLosses, memberOrders, diskLosses|memberOrders)
 	if o.Faults&memberOrders != 0 {
 		o.Nodes = choice.Pick(s, 1, 2, 3, 3)
-		o.addSpares(1 + s.Below(2))
+		o.AddSpares(1 + s.Below(2))
 	}
 	if s.Below(3) == 0 {
 		o.Datacentres, o.Rule = choice.Pick(s, 2, 3), core.RuleLocality.String()

@@ -18,6 +18,7 @@ var cases = map[string][]Case{ // each on its own: order can't matter
 	"proposal-from-quorum": proposalCases,
 	"commit-is-chosen":     commitCases,
 	"exact-recovery":       recoveryCases,
+	"one-configuration":    memberCases,
 	"spec-step":            stepCases,
 	"clean-handover":       handOverCases,
 }

@@ -4,8 +4,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/openvstorage/arakoon-go/core"
 )
 
 func TestFreezePointsAreTheSameEverywhere(t *testing.T) {

@@ -64,7 +64,7 @@ func playWipedVoter(s *sim.Stage) string {
 	n := s.Others(m)[0]
 	s.Lose(n)
 	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: n.Id()})
-	s.Wait(20)
+	s.Wait(8) // all of this is over before it is readmitted
 	if !s.OK() {
 		return ""
 	}

@@ -22,7 +22,7 @@ type Scenario struct {
 
 // Scenarios lists them all.
 func Scenarios() []Scenario {
-	return slices.Concat(protocolScenarios(), strangerScenarios(), roleScenarios(), siteScenarios(), storeScenarios())
+	return slices.Concat(protocolScenarios(), strangerScenarios(), roleScenarios(), siteScenarios(), storeScenarios(), diskScenarios(), memberScenarios())
 }
 
 // protocolScenarios are about elections, leases, catch-up and first boot.
@@ -46,7 +46,7 @@ func protocolScenarios() []Scenario {
 			Bug: "clock-before-view", play: playStoppedReader},
 		{Name: "long-absence", About: "a node that missed 100,000 updates catches up by log while the others go on", Bug: "no-catch-up",
 			play: playLongAbsence, opts: func(o *config.Options) { o.MaxEntries = 0 }},
-		{Name: "wiped-voter", About: "a wiped voter comes back blank and does not vote", Bug: "blank-votes", play: playWipedVoter},
+		{Name: "wiped-voter", About: "a wiped voter comes back blank and does not vote under its old member id", Bug: "blank-votes", play: playWipedVoter},
 		{Name: "first-boot", About: "first boot with one node missing says who, and starts when it comes", Bug: "majority-genesis", play: playFirstBoot},
 		{Name: "lost-at-boot", About: "a disk lost between blank and adopting: nobody leads until --bootstrap-without", Bug: "blank-votes",
 			play: playLostAtBoot},
