@@ -30,7 +30,7 @@ func (a *Abstains) Traced(seat core.Seat, life uint32, now core.Instant, period 
 	switch e.Action {
 	case core.ActDrop:
 		*g = gaveUp{life, now}
-	case core.ActRelease:
+	case core.ActRelease, core.ActMaster:
 		*g = gaveUp{}
 	case core.ActStart:
 		if since := now.Sub(g.at); g.life == life && since < abstention*period && !alone {
