@@ -248,6 +248,7 @@ func (n *Node) acceptValues(m *Accept) {
 		switch e := n.acc.at(i); {
 		case i <= n.lrn.commit || i > n.lrn.commit+n.reach(v.Kind()):
 		case e != nil && e.ballot == m.B: // repeated
+		case v.Kind() == KindNoop && !n.takesNoops(m.Commit): // it comes again
 		case e == nil && i > n.acc.last()+1:
 			n.park(Entry{Instance: i, Ballot: m.B, Value: v})
 		case !waives && !n.hasRoom(i, v): // it comes again

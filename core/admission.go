@@ -98,7 +98,9 @@ func (n *Node) onReport(env *Envelope, m *Report) {
 // onVoterReport notes a voter's address. It may have entered this epoch just now, and dropped
 // what it was sent before: that is repeated at once.
 func (n *Node) onVoterReport(from Seat, m *Report) {
-	n.lrn.peers[from].address = m.Address
+	if n.pro.role == RoleMaster {
+		n.pro.heirs[from].address = m.Address
+	}
 	switch {
 	case n.pro.role == RoleCandidate && !n.els.yes.Has(from):
 		n.els.retryAt = n.now
@@ -227,7 +229,7 @@ func (n *Node) ownAddress(seat Seat) string {
 	case p.voter == nil && n.applies(seat):
 		return p.applicant.Address
 	default:
-		return p.address
+		return n.pro.heirs[seat].address
 	}
 }
 
@@ -272,6 +274,8 @@ func (n *Node) awaits(name string) string {
 		return "it is not heard of: start it, or give up with arakoon member remove " + name
 	case voter != nil && slices.Contains(n.mem.Retired, a.disk):
 		return "its disk was replaced by another, and gets the vote back only by arakoon member promote " + name
+	case a.VoidID > n.mem.LastID:
+		return "its log names a member id that was never given: start it with empty directories"
 	case !a.caughtUp:
 		return fmt.Sprintf("it catches up, and has applied instance %d of %d", a.Applied, n.lrn.commit)
 	case a.Damaged:

@@ -70,6 +70,13 @@ func (n *Node) fillToBoundary() {
 	n.sendProposed(from, values)
 }
 
+// takesNoops reports whether an acceptor takes the no-ops of a master with that commit index. Under
+// locality it must know as much: as the next master it could else need a lost datacentre for the first
+// round, and find every instance for a waiver filled by the second.
+func (n *Node) takesNoops(commit Instance) bool {
+	return n.id.genesis.Rule != RuleLocality || n.lrn.commit >= commit || n.pastUpdates()
+}
+
 // followMembership acts on what an input has shown to be chosen, in the same Step: the lease
 // must be void before the commit index leaves this node (SWMUT_lease).
 func (n *Node) followMembership() {
@@ -156,6 +163,7 @@ func (n *Node) enterEpoch() {
 	if n.id.member != oldID {
 		n.takeMemberID()
 	}
+	n.id.probeAt = n.now // a new voter may be the only one to know what this disk has forgotten
 	n.everybodyAdopted()
 	n.judgeAnew()
 	n.save()
@@ -172,13 +180,13 @@ func (n *Node) forgetVoter(seat Seat) {
 		return
 	}
 	p := &n.lrn.peers[seat]
-	p.acked, p.vote, p.address, p.applicant = Acknowledged{}, heardVote{}, "", applicant{}
+	p.acked, p.vote, p.applicant = Acknowledged{}, heardVote{}, applicant{}
 	n.forgetMarksOf(seat)
 }
 
 // takeMemberID begins this node's life under another member id, or as a learner.
 func (n *Node) takeMemberID() {
-	n.id.answered, n.id.probeAt = 0, n.now
+	n.id.answered = 0
 	n.standAfter(n.now, n.cfg.LeasePeriod/4+n.jitter()) // the master's successor goes first
 	if n.lrn.commit >= n.lrn.wanted && !n.lrn.rebuilding {
 		n.lrn.fetchUntil = Never

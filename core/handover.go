@@ -33,6 +33,7 @@ type heir struct {
 	through Instance // held there in this ballot, or chosen
 	fit     bool     // it said that it could lead
 	lags    bool     // it said that it learns nothing of what is chosen
+	address string   // as it reported itself in this ballot; an older word could undo a later move
 }
 
 // heirHolds notes how far a voter's log reaches.

@@ -34,7 +34,6 @@ type peer struct {
 
 	voter        *Member     // in this epoch; nil: none
 	voterHeardAt Instant     // when that disk last spoke to this one
-	address      string      // as it last reported itself
 	applicant    applicant   // a node without a vote under this name
 	epoch        Instance    // heard, if it was a later one than this node's
 	asked        Incarnation // the disk that was last asked for entries

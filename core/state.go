@@ -55,10 +55,8 @@ func (n *Node) Forget(heirs bool) Position {
 			p.commit = 0
 		}
 		p.acked = Acknowledged{}
-		if n.mem.At == 0 && n.mem.newest == 0 && p.voter != nil {
-			p.asked = Incarnation{} // a voter is believed unasked
-		}
 	}
+	n.forgetMembers()
 	if n.lrn.wanted <= n.lrn.commit {
 		n.lrn.wanted = 0
 	}
@@ -69,6 +67,29 @@ func (n *Node) Forget(heirs bool) Position {
 		clear(n.pro.heirs)
 	}
 	return was
+}
+
+// forgetMembers is Forget for explorers that propose one change of voters themselves: nobody is
+// admitted for its reports, and a voter that is believed unasked stays one while it matters.
+func (n *Node) forgetMembers() {
+	n.pro.admit.due = false
+	if n.mem.newest <= n.mem.Epoch {
+		n.mem.newest = 0
+	}
+	for k := range n.lrn.peers {
+		p := &n.lrn.peers[k]
+		p.applicant = applicant{}
+		if p.epoch <= n.mem.Epoch {
+			p.epoch = 0
+		}
+		switch {
+		case p.voter == nil:
+		case n.mem.Epoch != 0:
+			p.asked, p.incarnation = Incarnation{}, Incarnation{}
+		case n.NameOf(Seat(k)) != n.mem.Change.Out:
+			p.asked = Incarnation{}
+		}
+	}
 }
 
 // AppendState appends the canonical encoding of the protocol state: equal bytes
@@ -179,7 +200,6 @@ func (n *Node) codeAdmissions(c *coder) {
 	c.instance(&n.pro.admit.poll.commit)
 	for k := range n.lrn.peers {
 		p := &n.lrn.peers[k]
-		c.string(&p.address)
 		c.instance(&p.epoch)
 		c.bytes(p.asked[:])
 		c.applicant(&p.applicant)
@@ -267,7 +287,7 @@ func (n *Node) codeProposer(c *coder) {
 	list(c, &n.pro.again, c.entry)
 	list(c, &n.pro.left, func(p *Proposed) { word(c, &p.Ticket); c.ballot(&p.Ballot); c.instance(&p.Instance) })
 	c.ballot(&n.pro.lift.over)
-	list(c, &n.pro.heirs, func(h *heir) { c.instance(&h.through); c.bool(&h.fit); c.bool(&h.lags) })
+	list(c, &n.pro.heirs, func(h *heir) { c.instance(&h.through); c.bool(&h.fit); c.bool(&h.lags); c.string(&h.address) })
 	c.bool(&n.pro.hand.on)
 	word(c, &n.pro.hand.to)
 	word(c, &n.pro.hand.ticket)

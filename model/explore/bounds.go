@@ -25,7 +25,7 @@ type Bounds struct {
 	Alarms    int // timers that go off, those apart that stand for election or send heartbeats
 	Slow      int // 1: writing and syncing are two steps, and power may fail between them; 0: one
 	CatchUp   int // 1: the network carries requests for entries (Fetch); 0: it loses them
-	Hints     int // 1: the network carries refusals (Nack, Identity) and ReportReply; 0: it loses them
+	Hints     int // 1: the network carries refusals (Nack), Probe, Identity and ReportReply; 0: it loses them
 	Bury      int // 1: messages that can't matter any more leave the network; 0: they stay
 	Spec      int // 1: each step is held against the spec too; 0: against the rules of this package alone; 2: against the spec alone
 }
@@ -63,7 +63,7 @@ var fields = []field{
 	{"alarms", func(b *Bounds) *int { return &b.Alarms }, 0, 8, "timers that go off, those apart that stand for election"},
 	{"slow", func(b *Bounds) *int { return &b.Slow }, 0, 1, "1: a sync comes some time after its write, or never; 0: with it"},
 	{"catchup", func(b *Bounds) *int { return &b.CatchUp }, 0, 1, "1: requests for entries (Fetch) arrive"},
-	{"hints", func(b *Bounds) *int { return &b.Hints }, 0, 1, "1: refusals (Nack, Identity) and answers to reports arrive"},
+	{"hints", func(b *Bounds) *int { return &b.Hints }, 0, 1, "1: refusals (Nack), Probe, Identity and ReportReply arrive"},
 	{"bury", func(b *Bounds) *int { return &b.Bury }, 0, 1, "1: messages that can't matter any more leave the network"},
 	{"spec", func(b *Bounds) *int { return &b.Spec }, 0, specAlone, "1: each step is held against the spec too, 2: against the spec alone"},
 }
@@ -154,7 +154,7 @@ func (b *Bounds) carries(kind core.MessageKind) bool {
 	switch kind {
 	case core.KindHeartbeat, core.KindHeartbeatReply:
 		return b.Rounds > 0
-	case core.KindNack, core.KindIdentity, core.KindReportReply:
+	case core.KindNack, core.KindProbe, core.KindIdentity, core.KindReportReply:
 		return b.Hints > 0
 	case core.KindFetch:
 		return b.CatchUp > 0

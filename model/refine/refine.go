@@ -44,6 +44,7 @@ func Step(s *spec.State, seat core.Seat, now core.Instant, e *core.Event) string
 func Restart(s *spec.State, seat core.Seat, damaged bool, now core.Instant, found []core.Event) string {
 	e := &found[0]
 	a := args(seat, now, e)
+	a.Epoch = spec.Inst(e.Instance)
 	a.I, a.Pro, a.Damaged = spec.Inst(e.Commit), Ballot(e.Promised), damaged
 	for k := range found[1:] {
 		h := &found[1+k]

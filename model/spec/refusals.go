@@ -128,6 +128,7 @@ var refusals = []refusal{
 	{Accept, "epoch", plain((*script).proposes, Args{N: 1, B: first, I: 1, V: 7}, func(x *script) { x.s.nodes[1].epoch = 3 })},
 	{LeaseGrant, "epoch", plain((*script).leased, Args{N: 1, B: first, R: 1}, behindBoundary(1))},
 	{Read, "switched", plain((*script).holds, Args{N: 0}, atBoundary(0))},
+	{Restart, "epoch", plain((*script).sync, Args{N: 2, I: 2}, atBoundary(2))},
 	{Switch, "left", plain((*script).leads, Args{N: 0, I: 3}, atBoundary(0))},
 	{Switch, "reached", plain((*script).leads, Args{N: 1, I: 3}, atBoundary(0))},
 	{StartElection, "voter", plain((*script).sync, Args{N: 0, B: first}, mute(0))},

@@ -51,6 +51,7 @@ var restartGuards = []guard{
 	{name: "commit", holds: func(s *State, a *Args) bool {
 		return a.Damaged || s.nodes[a.N].snap <= a.I && s.chosenThrough(a.I)
 	}},
+	{name: "epoch", holds: keptEpoch},
 	{name: "disk", holds: func(s *State, a *Args) bool {
 		return a.Damaged || s.nodes[a.N].mute || s.kept(a) >= 0
 	}},
@@ -62,7 +63,7 @@ var restartGuards = []guard{
 func restartEffect(s *State, a *Args) {
 	old := &s.nodes[a.N]
 	n := node{pro: a.Pro, dpro: a.Pro, longest: a.Period, dlongest: a.Period, com: a.I,
-		snap: min(old.snap, a.I), reach: max(old.reach, a.I), mute: old.mute, epoch: s.epochOf(a.I + 1)}
+		snap: min(old.snap, a.I), reach: max(old.reach, a.I), mute: old.mute, epoch: a.Epoch}
 	n.log = log{base: a.I, e: append([]Entry(nil), a.Restored...)}
 	n.dlog = n.log.clone()
 	if a.Period > 0 && a.Pro != 0 {

@@ -81,7 +81,7 @@ func (s *State) joins(n int) bool {
 // fills: a master that knows of a change may propose all that is left before its boundary.
 func fills(s *State, a *Args) bool {
 	return slices.ContainsFunc(s.later, func(c Configuration) bool {
-		return c.At <= s.nodes[a.N].com && s.next(a.N) < c.From
+		return c.At <= s.nodes[a.N].reach && s.next(a.N) < c.From
 	})
 }
 
@@ -94,7 +94,14 @@ func sameEpoch(s *State, a *Args) bool {
 // switched: the node's configuration still has something to decide.
 func switched(s *State, a *Args) bool {
 	n := &s.nodes[a.N]
-	return n.epoch == s.epochOf(n.com+1)
+	return n.epoch >= s.epochOf(n.com+1)
+}
+
+// keptEpoch: a restart finds the configuration of its commit index. Where damage has set that index
+// back, it may find a later one, whose boundary was reached.
+func keptEpoch(s *State, a *Args) bool {
+	now := s.epochOf(a.I + 1)
+	return a.Epoch == now || a.Epoch > now && a.Epoch == s.epochOf(a.Epoch) && s.chosenThrough(a.Epoch-1)
 }
 
 var switchGuards = []guard{

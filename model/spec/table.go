@@ -17,6 +17,7 @@ type Args struct {
 
 	// A restart: what the log gave back.
 	Pro      Ballot
+	Epoch    Inst    // of the membership that it kept
 	Restored []Entry // above I
 	Damaged  bool    // durable bytes were lost, beyond what the protocol survives
 }

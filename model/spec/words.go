@@ -68,6 +68,7 @@ var against = map[string]string{ // looked up, never ranged over
 	"Install.idle":    "it is a {phase}, no follower",
 	"Install.chosen":  "no node has known as much as chosen",
 	"Restart.commit":  "its commit index is below that of its snapshot, or no node has known as much as chosen",
+	"Restart.epoch":   "by the chosen entries, other voters decide there than those that it goes by",
 	"Restart.disk":    "that is not what its disk held durably: the promise was {durable}",
 	"Take.idle":       "it is master",
 	"Take.next":       "its commit index is {commit}, and entries are taken one after the other",

@@ -1,0 +1,101 @@
+package core
+
+import (
+	"math"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// lose drops the messages that a function picks, from now on.
+func (c *cluster) lose(pick func(Message) bool) {
+	c.cut = func(_, _ Seat, m Message) bool { return pick(m) }
+}
+
+func TestBoundary_ASettingFromBehindItCanBeRead(t *testing.T) {
+	c := founded(t, "a@x b@x c@y")
+	c.must(VerbRemove, "b", "")
+	m := c.elect()
+	c.step(m, Waive{Datacentre: "y", Waived: true, Ticket: 1})
+	c.run(testLease)
+	c.start(m)
+	require.True(t, m.node.Setting().Has("y"))
+}
+
+// The master alone knows that the first no-ops are chosen. It sends the last ones in a new ballot,
+// from which the others can't learn that, and is lost with its datacentre.
+func TestBoundary_TheLastNoopsLeaveRoomForAWaiverThatIsStillNeeded(t *testing.T) {
+	c := founded(t, "a@x b@y c@z")
+	c.boot("d", "a d")
+	m := c.untilChosen(orderOf(VerbAdd, "d@w", ""))
+	c.lose(func(Message) bool { return m.node.pastUpdates() })
+	c.until("the first no-ops", testLease, m.node.pastUpdates)
+	c.run(testLease / 20)
+	c.start(m)
+	c.lose(func(msg Message) bool { return msg.Kind() == KindEntries || msg.Kind() == KindAccepted })
+	c.until("its next ballot", testLease, func() bool { return m.node.Role() == RoleMaster })
+	first := m.node.Commit() + 1
+	rest := &Accept{B: m.node.Ballot(), First: first, Commit: first - 1, From: first}
+	for range m.node.boundary() - first {
+		rest.Values = append(rest.Values, noop)
+	}
+	for k, h := range c.hosts[:3] {
+		c.deliver(h, m.node.envelope(Seat(k), rest))
+	}
+	m.down = true
+	c.lose(func(Message) bool { return false })
+	for range 20 {
+		c.run(testLease / 4)
+		for _, h := range c.hosts {
+			if !h.down {
+				c.step(h, Waive{Datacentre: m.cfg.Seats[m.cfg.Self].Datacentre, Waived: true, Ticket: 1})
+			}
+		}
+	}
+	c.update()
+}
+
+// Only the new voter, of which the image knows nothing, has heard the vote that is forgotten.
+func TestAmnesia_VotersFromBehindABoundaryAreAskedToo(t *testing.T) {
+	c := founded(t, "a b c")
+	h := c.followers()[0]
+	rollBack := c.image(h)
+	d := c.boot("d", "a d")
+	c.must(VerbAdd, "d", "")
+	c.run(testLease)
+	d.node.remember(d.node.SeatOf(h.name()), Ballot{Round: 50, Member: 4}, 0)
+	for _, other := range c.hosts[:3] {
+		other.node.lrn.peers[h.cfg.Self].acked = Acknowledged{}
+	}
+	c.lose(func(m Message) bool { return m.Kind() == KindEntries })
+	rollBack()
+	c.run(testLease) // all that it knows have answered
+	c.lose(func(Message) bool { return false })
+	c.until("the reminder", 2*testLease, h.node.forgotten)
+}
+
+func TestAddress_ANewMasterBringsNoOldOneBack(t *testing.T) {
+	c := founded(t, "a b c")
+	f, m := c.followers(), c.elect()
+	moves, next := f[0], f[1]
+	for _, address := range []string{"second", "third"} {
+		moves.cfg.Seats[moves.cfg.Self].Address = address
+		c.start(moves)
+		c.run(2 * testLease)
+		c.cut = func(_, to Seat, msg Message) bool { return to == next.cfg.Self && msg.Kind() == KindReport }
+	}
+	c.step(m, HandOver{To: next.cfg.Self})
+	c.run(testLease)
+	require.Same(t, next, c.master())
+	require.Equal(t, "third", next.node.mem.Voter(moves.name()).Address)
+}
+
+// Each new id would be void at once, and the cluster would change its voters for ever.
+func TestReadmission_NotUnderAnIDThatIsVoidAlready(t *testing.T) {
+	c := founded(t, "a b c")
+	h := c.followers()[0]
+	h.node.acc.voidID = math.MaxUint32
+	c.run(6 * testLease)
+	require.Zero(t, c.elect().node.mem.Epoch)
+	require.Contains(t, c.elect().node.Joining()[h.name()], "empty directories")
+}
