@@ -61,13 +61,21 @@ func (p *peer) try(source route.Source, addr string) {
 	switch {
 	case err != nil:
 		if linked := p.miss(addr, err); !linked {
-			p.complain("can't connect to a peer", err)
+			p.complain(causeOf(err), err)
 		}
 	case p.offer(l, source):
 		p.t.wg.Go(func() { p.keep(l, source) })
 	default:
 		_ = l.conn.Close()
 	}
+}
+
+// causeOf gives a refusal a line of its own, which an earlier failure to connect doesn't hold back.
+func causeOf(err error) cause {
+	if r, ok := errors.AsType[*refusal](err); ok && !r.passes() {
+		return "a peer doesn't let this node in"
+	}
+	return "can't connect to a peer"
 }
 
 // miss notes a failure, and reports whether there is a link all the same.
@@ -211,13 +219,14 @@ func (p *peer) greet(conn net.Conn, h handshake.Hello) (version byte, err error)
 // introduce says which process this is, and returns which one has answered.
 func (p *peer) introduce(conn net.Conn, h handshake.Hello) (handshake.Identity, error) {
 	own := handshake.Introduction{Identity: p.t.identity}
-	own.Sign(h, p.t.table.Load().cluster, p.incarnation())
+	known := p.t.table.Load()
+	own.Sign(h, known.cluster, p.incarnation())
 	if _, err := conn.Write(handshake.AppendIntroduction(nil, own)); err != nil {
 		return handshake.Identity{}, err
 	}
 	answer, err := handshake.ReadIntroduction(conn)
 	if err == nil && answer.Refusal != handshake.Accepted {
-		err = &refusal{why: answer.Refusal, of: h.From, by: h.To, disk: answer.Disk, at: time.Now()}
+		err = &refusal{why: answer.Refusal, of: h.From, by: h.To, member: known.seats[p.t.self].Member, disk: answer.Disk, at: time.Now()}
 	}
 	return answer.Identity, err
 }
@@ -236,6 +245,7 @@ func (p *peer) incarnation() core.Incarnation {
 type refusal struct {
 	why    handshake.Refusal
 	of, by string
+	member bool                  // this node is one, by its own log
 	disk   handshake.Fingerprint // of the peer
 	at     time.Time
 }
@@ -243,7 +253,13 @@ type refusal struct {
 // refusalLasts is how long a refusal is shown: one that still holds is repeated before.
 const refusalLasts = 3 * reconnectCap
 
+// passes reports whether the peer only has to catch up.
+func (r *refusal) passes() bool { return r.why == handshake.UnknownName && r.member }
+
 func (r *refusal) Error() string {
+	if r.passes() {
+		return r.by + " doesn't know this node: one of the two has yet to learn of a change of members"
+	}
 	switch r.why {
 	case handshake.UnknownName:
 		return fmt.Sprintf("%s knows no member %s. Next, if this node is new to the cluster: arakoon member add %[2]s", r.by, r.of)

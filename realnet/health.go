@@ -90,11 +90,58 @@ func lagFailing(s *Server, st *replica.Status) string {
 	return ""
 }
 
+// votes counts the cluster's votes as this node knows them now.
+func (s *Server) votes(st *replica.Status) votes {
+	return countVotes(st, s.reaches)
+}
+
+// reaches reports whether messages can be sent to a node.
+func (s *Server) reaches(name string) bool {
+	p := s.peers.named(name)
+	return p != nil && p.connected()
+}
+
+// voteFailing: a node that should vote and doesn't is of no use to the next majority, however well it
+// follows. An operator who replaces nodes one after the other must wait here.
+func voteFailing(s *Server, st *replica.Status) string {
+	if why := s.leftOut(st); why != "" {
+		return why
+	}
+	if st.Role == core.RoleBlank && !s.cfg.node(st.Name).Learner {
+		return "this node belongs to no cluster yet"
+	}
+	if !st.Vote.Lost() {
+		return ""
+	}
+	why := "this voter has no vote (" + st.Vote.String() + ")"
+	v := s.votes(st)
+	if left := v.String(); left != "" {
+		why += "; " + left
+	}
+	if v.Left >= v.Needed {
+		why += ". Next: " + voteReturns(replica.VoterStatus{Name: st.Name, Vote: st.Vote})
+	}
+	return why
+}
+
+// leftOut says why the cluster doesn't take this node for what its file calls it; "" if it does. A
+// refusal counts only without a master: the peer that refuses may be the one that is behind.
+func (s *Server) leftOut(st *replica.Status) string {
+	for _, p := range s.peers.all() {
+		if r := p.lastRefusal(); r != nil && st.Master == "" && !r.passes() {
+			return r.Error()
+		}
+	}
+	if s.cfg.node(st.Name).Learner {
+		return ""
+	}
+	return withoutVote(st)
+}
+
 // readFailing: a consistent read sent here is served, or sent to the master. A
-// read-only node serves it from what it has. A learner gets no heartbeats, so it never
-// knows a master, and serves stale reads only.
+// read-only node serves it from what it has. A learner serves stale reads only.
 func readFailing(s *Server, st *replica.Status) string {
-	if st.Role == core.RoleLearner || s.cfg.ReadOnly || st.Master != "" || s.reads().Leased(s.clock) {
+	if st.Role == core.RoleLearner || s.cfg.ReadOnly || st.Master != "" || resumes(st) || s.reads().Leased(s.clock) {
 		return ""
 	}
 	return "there is no master"

@@ -248,7 +248,8 @@ func (l *loop) tell(was, is *replica.Status) {
 	if was.Waiting != is.Waiting && is.Waiting != "" {
 		l.log.Info("waiting", "node", is.Name, "reason", is.Waiting)
 	}
-	l.tellVotes(was, is)
+	tellVotes(l.log, was, is)
+	tellMembers(l.log, was, is)
 	switch {
 	case is.DiskLow && !was.DiskLow:
 		l.log.Warn("the disk is nearly full (df shows it, or df -i): updates that need room are refused", "node", is.Name, "free_mib", is.DiskFree>>20)
@@ -258,7 +259,8 @@ func (l *loop) tell(was, is *replica.Status) {
 	switch {
 	case is.Serving && !was.Serving:
 		l.log.Info("this node is master and serves", "node", is.Name, "ballot", is.Ballot.String(), "commit", is.Commit)
-	case was.Serving && !is.Serving:
+	case resumes(is): // its clients notice nothing
+	case (was.Serving || resumes(was)) && !is.Serving:
 		l.log.Warn("this node no longer serves as master", "node", is.Name, "role", is.Role.String(), "commit", is.Commit)
 	case is.Master != was.Master && is.Master != is.Name:
 		l.log.Info("master changed", "node", is.Name, "master", is.Master, "commit", is.Commit)

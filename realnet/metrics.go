@@ -76,6 +76,9 @@ var (
 	mVotes      = gauge("votes", "1 if this node votes: a voter may have lost its vote.")
 	mVotesLeft  = gauge("votes_left", "Voters that vote and can be reached, as this node knows; the least of all nodes' counts.")
 	mVotesNeed  = gauge("votes_needed", "Votes without which there is no master, and no update.")
+	mMembers    = gauge("members", "Nodes that the log names, by kind: voter, learner.", "kind")
+	mEpoch      = gauge("membership_epoch", "First instance that the present voters decide; 0: they are the founders.")
+	mChanging   = gauge("membership_changing", "1 while a learner waits for its vote, or a chosen change isn't in force yet.")
 	mElections  = counter("master_changes", "How often this node became master.")
 	mBallot     = gauge("ballot", "Round of the promised ballot.")
 	mLease      = gauge("lease_remaining_seconds", "How long this node may serve consistent reads from its present lease.")
@@ -132,6 +135,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	c.value(mUpSince, float64(m.started.UnixMilli())/1e3)
 	st := m.s.status()
 	m.replica(c, &st)
+	c.members(&st.Members)
 	m.files(c, &st)
 	m.jobs(c)
 	m.clients(c)
@@ -270,6 +274,14 @@ func (m *metrics) clients(c collecting) {
 
 // codeLabel is the name of a code as a label: not_found.
 func codeLabel(c command.Code) string { return strings.ReplaceAll(c.String(), " ", "_") }
+
+// members tells who belongs to the cluster.
+func (c collecting) members(m *core.Membership) {
+	c.value(mMembers, float64(len(m.Voters)), "voter")
+	c.value(mMembers, float64(len(m.Learners)), "learner")
+	c.value(mEpoch, float64(m.Epoch))
+	c.flag(mChanging, m.Joining != "" || m.Change.From != 0)
+}
 
 // peers tells what went between the nodes.
 func (m *metrics) peers(c collecting, st *replica.Status) {

@@ -24,7 +24,7 @@ type pace struct {
 }
 
 func (p *pace) look(now core.Instant, st *replica.Status) {
-	if st.Master == "" {
+	if st.Master == "" && !resumes(st) {
 		*p = pace{behind: true} // until it has shown otherwise
 		return
 	}

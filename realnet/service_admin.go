@@ -57,10 +57,11 @@ func (s *session) admin(r *wire.Request) bool {
 }
 
 func (v *service) whoMaster() command.Option {
-	if v.serving() || v.readonly {
+	st := v.backend.status()
+	if v.serving() || v.readonly || resumes(&st) {
 		return command.Some([]byte(v.node))
 	}
-	if m := v.backend.status().Master; m != "" {
+	if m := st.Master; m != "" {
 		return command.Some([]byte(m))
 	}
 	return command.None
@@ -68,7 +69,7 @@ func (v *service) whoMaster() command.Option {
 
 func (v *service) progressPossible() bool {
 	st := v.backend.status()
-	return v.serving() || st.Applied > 0 && st.Role != core.RoleMaster && st.Master != ""
+	return v.serving() || resumes(&st) || st.Applied > 0 && st.Role != core.RoleMaster && st.Master != ""
 }
 
 // currentState names the node's state with the words that Arakoon's own tests

@@ -91,7 +91,7 @@ func (v *service) gate() (name string, ok bool) {
 	}
 	st := v.backend.status()
 	switch {
-	case st.Role == core.RoleMaster || st.Master == v.node || v.serving():
+	case st.Role == core.RoleMaster || st.Takes || st.Master == v.node || v.serving():
 		return "", true
 	case st.Master == "":
 		return wire.MsgNone, false

@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"time"
@@ -213,7 +214,7 @@ func (s *Server) briefPage() StatusPage {
 		Master: st.Master, Ballot: st.Ballot.String(), Promised: st.Promised.String(),
 		Commit: uint64(st.Commit), Applied: uint64(st.Applied), Last: uint64(st.Last), Lag: uint64(lag(&st)),
 		InFlight: st.InFlight, Queued: st.Queued, LeaseLeftMS: st.LeaseLeft.Milliseconds(),
-		Waiting: st.Waiting, Voter: st.Voter, ReadOnly: s.cfg.ReadOnly, Witness: s.cfg.Nodes[s.cfg.self()].Witness,
+		Waiting: cmp.Or(s.leftOut(&st), st.Waiting), Voter: st.Voter, ReadOnly: s.cfg.ReadOnly, Witness: s.cfg.Nodes[s.cfg.self()].Witness,
 		Incarnation: st.Incarnation.String(), Cluster: st.Cluster.String(),
 		Connected: []string{}, Refused: st.Refused, Peers: s.peers.stats.snapshot(),
 		Connections: s.ports(),

@@ -2,6 +2,8 @@ package realnet
 
 import (
 	"fmt"
+	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -15,7 +17,7 @@ type votes struct {
 	Needed int // for elections, and at least as many for updates
 	// Without names those that don't, with the reason.
 	Without []string
-	back    int // of those, how many vote again once they are there, and have learned what they lack
+	back    int // of those, how many need no majority to vote again: they have their disks
 }
 
 // countVotes counts whom the status of a node calls a voter; connected says who can be
@@ -57,43 +59,86 @@ func (v votes) String() string {
 	}
 }
 
-// votes counts the cluster's votes as this node knows them now.
-func (s *Server) votes(st *replica.Status) votes {
-	return countVotes(st, s.reaches)
-}
-
-// reaches reports whether messages can be sent to a node.
-func (s *Server) reaches(name string) bool {
-	p := s.peers.named(name)
-	return p != nil && p.connected()
-}
-
-// voteFailing: a voter of the configuration that has no vote doesn't count for the next
-// majority, however well it follows. An operator who replaces nodes one after the other must stop here.
-func voteFailing(s *Server, st *replica.Status) string {
-	if !st.Vote.Lost() {
+// withoutVote says why a node of a founded cluster is no voter, and what changes that; "" if it is one.
+func withoutVote(st *replica.Status) string {
+	switch m := &st.Members; {
+	case st.Role == core.RoleBlank || m.Voter(st.Name) != nil:
 		return ""
+	case m.Joining == st.Name || m.Change.In.Name == st.Name:
+		return "this node has been added: it catches up, and then votes by itself"
+	case m.Find(st.Name) != nil:
+		return "the cluster has this node as a learner. Next: arakoon member promote " + st.Name + ", or learner = true in its section"
+	default:
+		return "this node is no member, as far as it has read the log. Next: arakoon member add " + st.Name + "; if it was removed, switch it off"
 	}
-	why := "this voter has no vote (" + st.Vote.String() + ")"
-	if left := s.votes(st).String(); left != "" {
-		why += "; " + left
-	}
-	return why
+}
+
+// resumes reports whether a node is being elected by new voters, while its clients wait.
+func resumes(st *replica.Status) bool {
+	return st.Takes && !st.Serving && st.Members.Epoch != 0 && st.Commit <= st.Members.Epoch
 }
 
 // tellVotes logs what a change of votes means.
-func (l *loop) tellVotes(was, is *replica.Status) {
+func tellVotes(log *slog.Logger, was, is *replica.Status) {
 	before := map[string]core.Vote{}
 	for _, w := range was.Votes {
 		before[w.Name] = w.Vote
 	}
 	for _, w := range is.Votes {
 		if w.Vote.Lost() && !before[w.Name].Lost() {
-			l.log.Warn("a voter has no vote", "node", is.Name, "voter", w.Name, "reason", w.Vote.String())
+			log.Warn("a voter has no vote", "node", is.Name, "voter", w.Name, "reason", w.Vote.String(), "next", voteReturns(w))
 		}
 	}
 	if v := countVotes(is, anybody); v.Left < v.Needed && countVotes(was, anybody).Left >= countVotes(was, anybody).Needed {
-		l.log.Warn("the majority has no vote: there are no updates any more", "node", is.Name, "reason", v.String())
+		log.Warn("the majority has no vote: there are no updates any more", "node", is.Name, "reason", v.String())
+	}
+}
+
+// voteReturns says how a voter gets its lost vote back.
+func voteReturns(w replica.VoterStatus) string {
+	if w.Vote == core.VoteRetired {
+		return "switch it off; if the disk that replaced it is gone: arakoon member promote " + w.Name
+	}
+	return "wait: it votes again by itself when it has caught up, if a majority is left"
+}
+
+// tellMembers logs how the members differ from those before.
+func tellMembers(log *slog.Logger, was, is *replica.Status) {
+	old, m := &was.Members, &is.Members
+	if len(old.Voters) == 0 || old.At == m.At && old.Epoch == m.Epoch {
+		return
+	}
+	log = log.With("node", is.Name, "commit", is.Commit, "voters", len(m.Voters))
+	for _, v := range slices.Concat(m.Voters, m.Learners) {
+		tellMember(log.With("member", v.Name), old.Find(v.Name), v)
+	}
+	for _, v := range slices.Concat(old.Voters, old.Learners) {
+		switch {
+		case m.Find(v.Name) != nil:
+		case v.Name == is.Name:
+			log.Warn("this node was removed from the cluster", "next", "switch it off once arakoon member has said that it is done")
+		default:
+			log.Info("a member was removed", "member", v.Name)
+		}
+	}
+	if m.Joining != "" && m.Joining != old.Joining {
+		log.Info("a learner gets a vote when it has caught up", "member", m.Joining, "replaces", m.Replaces)
+	}
+}
+
+func tellMember(log *slog.Logger, was *core.Member, is core.Member) {
+	switch {
+	case was == nil && is.ID == 0:
+		log.Info("a learner was added", "address", is.Address)
+	case was == nil || was.ID == 0 && is.ID != 0:
+		log.Info("a member has become a voter", "member_id", is.ID, "disk", is.Incarnation.String())
+	case is.ID == 0 && was.ID != 0:
+		log.Info("a voter has become a learner")
+	case was.ID != is.ID:
+		log.Info("a voter votes again", "member_id", is.ID, "disk", is.Incarnation.String(), "old_member_id", was.ID, "old_disk", was.Incarnation.String())
+	}
+	if was != nil && was.Address != "" && was.Address != is.Address {
+		log.Info("a member has another address", "address", is.Address, "old_address", was.Address)
 	}
 }
 

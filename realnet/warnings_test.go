@@ -51,8 +51,8 @@ func TestTransport_StrangersCannotFillTheLog(t *testing.T) {
 			handshake.AppendHello(nil, hello(2, 2, name, "n1", "n0")),
 			handshake.AppendHello(nil, hello(2, 2, "ricky", name, "n0")),
 			handshake.AppendHello(nil, hello(2, 2, "ricky", "n1", name)),
-			handshake.AppendHello(nil, hello(byte(100 + i), 200, "ricky", "n1", "n0")),
-			append(handshake.AppendHello(nil, hello(2, 2, "ricky", "n1", "n0")), frameOf(1, []byte(name))...),
+			handshake.AppendHello(nil, hello(byte(100+i), 200, "ricky", "n1", "n0")),
+			append(handshake.AppendHello(nil, hello(2, 2, "ricky", "n1", "n0")), frameOf(2, []byte(name))...),
 		} {
 			conn := dialRaw(t, e)
 			_, err := conn.Write(bytes)

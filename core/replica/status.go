@@ -13,6 +13,7 @@ type Status struct {
 	Name        string
 	Role        core.Role
 	Serving     bool   // master, past its barrier, lease held
+	Takes       bool   // updates wait here, and aren't refused: it leads, or is about to again
 	Master      string // as far as known; "" if none
 	Ballot      core.Ballot
 	Promised    core.Ballot
@@ -78,7 +79,7 @@ type InstallStatus struct {
 // Status describes the replica at now.
 func (r *Replica) Status(now core.Instant) Status {
 	n := r.node
-	s := Status{Name: r.cfg.nodeName(), Role: n.Role(), Ballot: n.Ballot(), Promised: n.Promised(),
+	s := Status{Name: r.cfg.nodeName(), Role: n.Role(), Takes: n.Waits(), Ballot: n.Ballot(), Promised: n.Promised(),
 		Commit: n.Commit(), Applied: r.applier.applied, Last: n.Last(), InFlight: n.InFlight(),
 		Queued: len(r.queue.requests), Patience: n.Patience(), Stays: n.Stays(), Incarnation: r.cfg.Core.Incarnation, Cluster: n.Cluster(), Voter: n.Voter(), Heard: n.Heard(), Vote: n.Vote(),
 		Elections: r.counts.elections, Batches: r.counts.batches, Syncs: r.counts.syncs, Updates: r.counts.updates,

@@ -1,0 +1,241 @@
+package realnet
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/route"
+)
+
+// briefLease keeps readmission short. Its tests hold however often a busy machine changes the master.
+const briefLease = 500 * time.Millisecond
+
+// foundedTrio is a cluster of n whose log has the addresses.
+func foundedTrio(t *testing.T, n int, edit func(int, *Config)) *trio {
+	tr := newTrio(t, n, func(i int, c *Config) {
+		if c.LeasePeriod = briefLease; edit != nil {
+			edit(i, c)
+		}
+	})
+	tr.everywhere("the addresses in the log", func(s *Server) bool { return s.status().Members.At != 0 })
+	return tr
+}
+
+func (tr *trio) everywhere(what string, holds func(*Server) bool) {
+	tr.t.Helper()
+	for _, s := range tr.servers {
+		eventually(tr.t, what, func() bool { return s == nil || holds(s) })
+	}
+}
+
+// machine starts a server with new ports, whose file lists itself and the given servers.
+func (tr *trio) machine(name string, edit func(*Config), others ...int) int {
+	c := tr.configs[others[0]]
+	c.Name, c.Home, c.ClusterIncarnation = name, tr.t.TempDir(), tr.servers[others[0]].status().Cluster.String()
+	c.PeerListener, c.ClientListener = localListener(tr.t, "127.0.0.1:0"), localListener(tr.t, "127.0.0.1:0")
+	c.Nodes = []Node{{Name: name, IPs: []string{"127.0.0.1"}, PeerPort: portOf(c.PeerListener), ClientPort: portOf(c.ClientListener)}}
+	for _, i := range others {
+		c.Nodes = append(c.Nodes, tr.nodes[i])
+	}
+	if edit != nil {
+		edit(&c)
+	}
+	tr.nodes, tr.configs, tr.servers = append(tr.nodes, c.Nodes[0]), append(tr.configs, c), append(tr.servers, nil)
+	tr.start(len(tr.servers) - 1)
+	return len(tr.servers) - 1
+}
+
+// insist repeats an order about server i until it is done.
+func (tr *trio) insist(verb core.Verb, i int, old string) {
+	tr.t.Helper()
+	order := core.Order{Verb: verb, Node: core.Member{Name: tr.nodes[i].Name, Address: tr.nodes[i].logged()}, Old: old, Repeated: true}
+	err, done := errors.New("not asked"), make(chan error, 1)
+	for end := time.Now().Add(patience); err != nil && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		require.NoError(tr.t, tr.servers[tr.master()].mail.putAdmin(func(r *replica.Replica, now core.Instant) {
+			r.ChangeMembers(now, order, func(a replica.Answer) { done <- a.Err })
+		}))
+		err = <-done
+	}
+	require.NoError(tr.t, err, tr.logs)
+}
+
+// voteSays waits until the health check of server i's vote fails with a text; "": until it passes.
+func (tr *trio) voteSays(i int, text string) {
+	tr.t.Helper()
+	require.Eventually(tr.t, func() bool {
+		st := tr.servers[i].status()
+		why := voteFailing(tr.servers[i], &st)
+		return strings.Contains(why, text) && (why == "") == (text == "")
+	}, patience, 2*time.Millisecond, "%q\n%v", text, tr.logs)
+}
+
+func (tr *trio) logged(texts ...string) {
+	tr.t.Helper()
+	for _, text := range texts {
+		eventually(tr.t, "in the log: "+text, func() bool { return strings.Contains(tr.logs.String(), text) })
+	}
+}
+
+// linked waits until server i talks to a name at a port.
+func (tr *trio) linked(i int, name string, port int) {
+	tr.t.Helper()
+	eventually(tr.t, "the link to "+name, func() bool {
+		p := tr.servers[i].peers.named(name)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return p.link != nil && p.link.Dialled == fmt.Sprint("127.0.0.1:", port)
+	})
+}
+
+func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testing.T) {
+	tr := foundedTrio(t, 2, nil)
+	added := tr.machine("a", nil, 1) // its seats are nobody else's
+	tr.voteSays(added, "n1 knows no member a. Next, if this node is new to the cluster: arakoon member add a")
+	require.Contains(t, tr.servers[added].StatusPage(false).Waiting, "arakoon member add a")
+	require.Nil(t, tr.servers[1].peers.named("a"))
+	tr.insist(core.VerbAddLearner, added, "")
+	tr.voteSays(added, "arakoon member promote a")
+	tr.insist(core.VerbPromote, added, "")
+	tr.voteSays(added, "")
+
+	tr.insist(core.VerbRemove, 0, "")
+	tr.voteSays(0, "if it was removed, switch it off")
+	tr.logged("arakoon member add a", "a learner was added", "a member has become a voter", "a member was removed", "this node was removed")
+	tr.stop(0)
+	p := tr.servers[1].peers.named("n0")
+	eventually(t, "it isn't dialled any more", func() bool { return !p.connected() && len(p.candidates(route.File)) == 0 })
+	require.NotContains(t, tr.logs.String(), `msg="lost the connection to a peer" peer=n0`)
+}
+
+func TestPeers_ANodeThatWasRemovedWhileItWasDownHearsOfIt(t *testing.T) {
+	tr := foundedTrio(t, 2, nil)
+	added := tr.machine("a", nil, 0)
+	tr.insist(core.VerbAdd, added, "")
+	tr.voteSays(added, "")
+	tr.stop(added)
+	tr.insist(core.VerbRemove, added, "")
+	for i := range 2 { // now neither file nor log has its name
+		tr.stop(i)
+		tr.start(i)
+	}
+	tr.start(added)
+	tr.voteSays(added, "if it was removed, switch it off")
+}
+
+func TestPeers_ANodeThatSleptLearnsFromStrangers(t *testing.T) {
+	tr := foundedTrio(t, 3, nil)
+	tr.stop(0)
+	a := tr.machine("a", nil, 2)
+	tr.insist(core.VerbReplace, a, "n1")
+	tr.stop(1)
+	b := tr.machine("b", nil, a) // it knows no founder
+	tr.insist(core.VerbReplace, b, "n2")
+	tr.stop(2)
+	tr.stop(a)
+	eventually(t, "the end of the lease", func() bool { return !tr.servers[b].status().Serving })
+	tr.start(0)
+	tr.master()
+}
+
+func TestPeers_ANewMachineWaitsForTheOldOneToGoAndThenKeepsItsName(t *testing.T) {
+	tr := foundedTrio(t, 3, nil)
+	twin := tr.machine("n2", nil, 0, 1)
+	tr.voteSays(twin, "is connected to another process called n2")
+	tr.logged("a peer doesn't let this node in", "two processes say that they are n2")
+	require.Zero(t, tr.servers[twin].peers.stats.framesIn.Load(), "it was told something")
+	require.Zero(t, tr.servers[twin].peers.stats.framesOut.Load(), "it was listened to")
+
+	tr.stop(2)
+	tr.voteSays(twin, "")
+	tr.everywhere("the new address", func(s *Server) bool { return s.status().Members.Voters[2].Address == tr.nodes[twin].logged() })
+	tr.logged("a voter votes again", "a member has another address")
+
+	tr.start(2) // at the address that the others' files have
+	tr.voteSays(2, "this disk was replaced")
+	tr.stop(0)
+	tr.start(0)
+	tr.linked(0, "n2", tr.nodes[twin].PeerPort)
+	tr.stop(twin)
+	tr.voteSays(2, "arakoon member promote n2")
+	tr.start(twin)
+	tr.linked(0, "n2", tr.nodes[twin].PeerPort)
+	tr.linked(1, "n2", tr.nodes[twin].PeerPort)
+}
+
+func TestPeers_ADiskMovesToAnotherAddress(t *testing.T) {
+	tr := foundedTrio(t, 2, nil) // there is no master until it is found
+	tr.stop(1)
+	moved := tr.machine("n1", func(c *Config) { c.Home = tr.configs[1].Home }, 0)
+	stays := func(s *Server) bool {
+		v := s.status().Members.Voters[1]
+		return v.Address == tr.nodes[moved].logged() && v.ID == 2
+	}
+	tr.everywhere("the new address", stays)
+
+	tr.stop(moved)
+	anywhere := tr.machine("n1", func(c *Config) {
+		c.Home, c.Nodes[0].IPs, c.Nodes[0].PeerPort = tr.configs[1].Home, []string{"0.0.0.0"}, 0
+	}, 0)
+	tr.linked(0, "n1", tr.servers[anywhere].PeerAddrs()[0].(*net.TCPAddr).Port)
+	require.Empty(t, tr.nodes[anywhere].logged())
+}
+
+// forward passes the connections to l on to a port, until the returned function is called.
+func forward(l net.Listener, port int) (stop func()) {
+	var wg sync.WaitGroup
+	pass := func(to, from net.Conn) { _, _ = io.Copy(to, from); _ = to.Close() }
+	wg.Go(func() {
+		for in, err := l.Accept(); err == nil; in, err = l.Accept() {
+			defer in.Close()
+			if out, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
+				wg.Go(func() { pass(in, out) })
+				wg.Go(func() { pass(out, in) })
+			}
+		}
+	})
+	return func() { _ = l.Close(); wg.Wait() }
+}
+
+func TestPeers_AProxyOfTheFileIsUsedWheneverItWorks(t *testing.T) {
+	proxy := localListener(t, "127.0.0.1:0")
+	var stop func()
+	tr := foundedTrio(t, 2, func(i int, c *Config) {
+		if i == 0 {
+			stop = forward(proxy, c.Nodes[1].PeerPort)
+			c.Nodes = []Node{c.Nodes[0], {Name: "n1", IPs: []string{"127.0.0.1"}, PeerPort: portOf(proxy)}}
+		}
+	})
+	tr.everywhere("the node's own address", func(s *Server) bool { return s.status().Members.Voters[1].Address == tr.nodes[1].logged() })
+	tr.linked(0, "n1", portOf(proxy))
+	stop()
+	tr.linked(0, "n1", tr.nodes[1].PeerPort)
+	defer forward(localListener(t, proxy.Addr().String()), tr.nodes[1].PeerPort)()
+	tr.linked(0, "n1", portOf(proxy))
+}
+
+// Limit: names that a node knows
+func TestPeers_SeatsOfNodesThatAreNoMembersAreUsedAgain(t *testing.T) {
+	tr := foundedTrio(t, 2, nil)
+	s := tr.servers[0]
+	var met []*peer
+	for i := range 2 * core.MaxSeats {
+		<-s.loop.meet(fmt.Sprint("x", i))
+		met = append(met, s.peers.named(fmt.Sprint("x", i)))
+	}
+	require.Len(t, s.peers.all(), core.MaxSeats-1)
+	require.Len(t, without(met, s.peers.all()), core.MaxSeats+2)
+	for _, p := range without(met, s.peers.all()) {
+		require.Error(t, p.ctx.Err(), "%s is still looked for", p.name)
+	}
+	tr.linked(0, "n1", tr.nodes[1].PeerPort)
+}
