@@ -50,8 +50,8 @@ func (s *stage) repeat(ctx context.Context, every time.Duration, from, to string
 		envelopes = append(envelopes, e)
 	}
 	for ctx.Err() == nil {
-		conn, _, err := s.greet(ctx, from, to)
-		for ; err == nil; time.Sleep(every) {
+		conn, welcome, err := s.greet(ctx, from, to)
+		for ; welcome && err == nil; time.Sleep(every) {
 			if err = send(conn, envelopes...); err == nil && every == 0 {
 				return
 			}

@@ -22,7 +22,7 @@
 // equal digests and everything that was acknowledged.
 //
 // Where to read: attacks.go is the table; the attacks are in a file per kind (answers,
-// work, orders, connections, noise, identities, ballots). client.go and peer.go speak
+// work, orders, connections, noise, identities, addresses, ballots). client.go and peer.go speak
 // the protocols for them. stage.go has the cluster of one attack, bystanders.go the
 // well-behaved clients.
 //

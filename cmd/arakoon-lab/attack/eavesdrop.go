@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
+	"github.com/openvstorage/arakoon-go/realnet/handshake"
 )
 
 // eavesdropper listens at the address of a node that is dead, and learns what its peers
@@ -68,10 +69,13 @@ func (s *stage) eavesdrop(ctx context.Context, dead string) (*secrets, error) {
 
 // listen answers a peer's hello and takes in its messages.
 func (e *eavesdropper) listen(conn net.Conn) {
-	if _, err := readHandshake(conn); err != nil {
+	if _, _, err := handshake.Read(conn); err != nil {
 		return
 	}
 	if _, err := conn.Write(welcome()); err != nil {
+		return
+	}
+	if _, err := handshake.ReadIntroduction(conn); err != nil {
 		return
 	}
 	for r := frame.NewReader(conn, frame.MaxBody); ; {

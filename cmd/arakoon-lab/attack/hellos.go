@@ -70,12 +70,7 @@ func halfHellos(ctx context.Context, s *stage) error {
 		wg.Go(func() { s.hold(ctx, s.peerAddress(to), holding{connections: 250, machines: 250, words: whole}) })
 	}
 	// A node that comes back needs places for its peers while the others are taken.
-	followers, err := s.followers(ctx)
-	if err == nil {
-		if err = s.kill(followers[0]); err == nil {
-			err = s.c.Start(followers[0])
-		}
-	}
+	err := s.restartFollower(ctx, 0)
 	wg.Wait()
 	return err
 }

@@ -2,8 +2,6 @@ package attack
 
 import (
 	"context"
-	"encoding/binary"
-	"io"
 	"net"
 	"slices"
 	"strconv"
@@ -11,10 +9,10 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
+	"github.com/openvstorage/arakoon-go/realnet/handshake"
 )
 
-// The peers' protocol as a stranger speaks it (realnet/handshake.go has the format).
-const peerMagic = "ARGP"
+// The peers' protocol as a stranger speaks it (package handshake has the format).
 
 func (s *stage) peerAddress(name string) string {
 	n := s.c.Config().Node(name)
@@ -24,48 +22,51 @@ func (s *stage) peerAddress(name string) string {
 // seat is the place of a node: the cluster lists its nodes in the order of their names.
 func (s *stage) seat(name string) core.Seat { return core.Seat(slices.Index(s.c.Names(), name)) }
 
-func appendShort(b []byte, s string) []byte {
-	return append(binary.LittleEndian.AppendUint16(b, uint16(len(s))), s...)
-}
-
-// handshake is the magic and one message.
-func handshake(message []byte) []byte {
-	b := frame.Begin([]byte(peerMagic), 0)
-	b = frame.AppendMessage(b, func(b []byte) []byte { return append(b, message...) })
-	frame.End(b, len(peerMagic))
-	return b
-}
-
 // hello is the first message of a connecting node: the versions that it speaks, and the two ends.
 func hello(cluster, from, to string) []byte {
-	return handshake(appendShort(appendShort(appendShort([]byte{1, core.Version}, cluster), from), to))
+	return handshake.AppendHello(nil, handshake.Hello{Oldest: core.OldestVersion, Newest: core.Version, Cluster: cluster, From: from, To: to})
 }
 
-// welcome is the answer of the side that accepts a connection.
-func welcome() []byte { return handshake(appendShort([]byte{core.Version}, "")) }
+// forged is the identity of no node.
+var forged = handshake.Identity{Disk: handshake.Fingerprint{6, 6, 6}}
 
-// readHandshake returns the message of a hello or a welcome.
-func readHandshake(r io.Reader) ([]byte, error) {
-	var header [len(peerMagic) + frame.HeaderSize]byte
-	if _, err := io.ReadFull(r, header[:]); err != nil {
-		return nil, err
+// welcome is all that the side says that accepts a connection.
+func welcome() []byte {
+	return handshake.AppendIntroduction(handshake.AppendWelcome(nil, core.Version, ""), handshake.Introduction{Identity: forged})
+}
+
+// identityOf returns what a node tells anybody of itself; forged if it doesn't answer. With another
+// identity an attack in its name would end at the handshake.
+func (s *stage) identityOf(ctx context.Context, name string) handshake.Identity {
+	if id, known := s.identities.Load(name); known {
+		return id.(handshake.Identity)
 	}
-	n, err := frame.Size(header[len(peerMagic):], 1<<16)
+	conn, answer, err := s.introduce(ctx, "stranger", name, forged)
 	if err != nil {
-		return nil, err
+		return forged
 	}
-	body := make([]byte, n)
-	if _, err := io.ReadFull(r, body); err != nil {
-		return nil, err
-	}
-	message, _, err := frame.NextMessage(body[1:])
-	return message, err
+	_ = conn.Close()
+	s.identities.Store(name, answer.Identity)
+	return answer.Identity
 }
 
 // greet connects to a node as another one. Welcome false: it was refused, for a reason.
 func (s *stage) greet(ctx context.Context, from, to string) (conn net.Conn, welcome bool, err error) {
-	conn, answer, err := s.say(ctx, to, hello(s.id, from, to))
-	return conn, err == nil && answer[0] != 0, err
+	conn, answer, err := s.introduce(ctx, from, to, s.identityOf(ctx, from))
+	return conn, err == nil && answer.Refusal == handshake.Accepted, err
+}
+
+// introduce goes through the whole handshake.
+func (s *stage) introduce(ctx context.Context, from, to string, id handshake.Identity) (conn net.Conn, answer handshake.Introduction, err error) {
+	if conn, _, err = s.say(ctx, to, handshake.AppendIntroduction(hello(s.id, from, to), handshake.Introduction{Identity: id})); err != nil {
+		return nil, answer, err
+	}
+	_ = conn.SetDeadline(time.Now().Add(dialTimeout))
+	if answer, err = handshake.ReadIntroduction(conn); err != nil {
+		_ = conn.Close()
+		return nil, answer, err
+	}
+	return conn, answer, conn.SetDeadline(time.Time{})
 }
 
 // say sends a hello and returns the answer to it.
@@ -76,7 +77,7 @@ func (s *stage) say(ctx context.Context, to string, hello []byte) (conn net.Conn
 	s.hit(1)
 	_ = conn.SetDeadline(time.Now().Add(dialTimeout))
 	if _, err = conn.Write(hello); err == nil {
-		answer, err = readHandshake(conn)
+		answer, _, err = handshake.Read(conn)
 	}
 	if err != nil {
 		_ = conn.Close()
@@ -88,8 +89,9 @@ func (s *stage) say(ctx context.Context, to string, hello []byte) (conn net.Conn
 // send writes messages in one frame.
 func send(conn net.Conn, envelopes ...core.Envelope) error {
 	b := frame.Begin(nil, core.Version)
-	for i := range envelopes {
-		b = frame.AppendEnvelope(b, &envelopes[i])
+	for _, e := range envelopes {
+		e.Version = core.Version
+		b = frame.AppendEnvelope(b, &e)
 	}
 	frame.End(b, 0)
 	_, err := conn.Write(b)

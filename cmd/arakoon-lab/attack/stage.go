@@ -29,6 +29,8 @@ type stage struct {
 	c  *cluster.Cluster
 	id string // of the cluster
 
+	identities sync.Map // by name: what nodes say of themselves in a handshake
+
 	mu   sync.Mutex
 	down map[string]bool // nodes that the attack itself has stopped, until they answer again
 	sent int             // connections and requests of the attack that reached a node
@@ -47,6 +49,7 @@ func openStage(o *run, name string) (*stage, error) {
 func (s *stage) kill(name string) error {
 	s.note(name, true)
 	err := s.c.Kill(name)
+	s.identities.Delete(name)
 	s.note(name, true) // it may have answered meanwhile
 	return err
 }
@@ -97,6 +100,19 @@ func (s *stage) followers(ctx context.Context) (followers []string, err error) {
 		}
 	}
 	return followers, err
+}
+
+// restartFollower kills a node that isn't the master, and starts it again after a while.
+func (s *stage) restartFollower(ctx context.Context, after time.Duration) error {
+	followers, err := s.followers(ctx)
+	if err != nil {
+		return err
+	}
+	if err := s.kill(followers[0]); err != nil {
+		return err
+	}
+	time.Sleep(after)
+	return s.c.Start(followers[0])
 }
 
 // keepText removes everything but texts from the folder: the logs of a red attack stay.

@@ -15,27 +15,21 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
 )
 
-// Disks are replaced one after the other, each time when the node before is well. A node
-// that lost its vote isn't, so nobody replaces the second one.
+// Disks are replaced one after the other, each time when the node before is well. That is when
+// it votes again, so the cluster outlives all of its disks. Two at once are too many.
 func TestRollingReplacement(t *testing.T) {
 	p := begin(t, 3)
-	names := p.Names()
-	lose := func(name string) {
-		require.NoError(t, p.Kill(name))
-		require.NoError(t, os.RemoveAll(p.home(name)))
-		require.NoError(t, os.Mkdir(p.home(name), 0o700))
-		require.NoError(t, p.Start(name))
+	for _, name := range p.Names() {
+		p.lose("*", name)
+		p.well(name)
 	}
-	lose(names[0])
-	time.Sleep(5 * time.Second) // it has caught up long ago
-	said, code := p.run("node", "health", names[0])
-	require.NotZero(t, code, "a node without a vote is called well: %s", said)
-	require.Contains(t, said, "vote")
-	require.Contains(t, p.ok("status"), "2 of 3")
+	require.Equal(t, "1\n", p.ok("get", "a"))
 
-	lose(names[1])
+	p.lose("*", p.Names()[:2]...)
 	p.eventually(20*time.Second, "status names the way out of a lost majority", func() string {
 		out, _ := p.run("status")
 		if strings.Contains(out, "2 are needed") {
@@ -43,6 +37,42 @@ func TestRollingReplacement(t *testing.T) {
 		}
 		return out
 	})
+}
+
+// lose kills nodes, removes the files of a pattern, and starts the nodes again.
+func (p *trial) lose(pattern string, names ...string) {
+	for _, name := range names {
+		require.NoError(p, p.Kill(name))
+		sh(p.T, "sh", "-c", "cd "+p.home(name)+" && rm -r "+pattern)
+	}
+	for _, name := range names {
+		require.NoError(p, p.Start(name))
+	}
+}
+
+// well waits until a node says that it is.
+func (p *trial) well(name string) {
+	p.Helper()
+	p.eventually(time.Minute, name+" is well again", func() string {
+		if said, code := p.run("node", "health", name); code != 0 {
+			return said
+		}
+		return ""
+	})
+}
+
+// Somebody makes room by removing "logs". The node starts beside its store, and votes again.
+func TestLogFilesRemoved(t *testing.T) {
+	p := begin(t, 3, cluster.Setting{Key: "checkpoint_entries", Value: "1"})
+	master, other := p.master()
+	for range 10 {
+		p.ok("set", "k", "v")
+	}
+	p.lose("*.tl*", other)
+	p.well(other)
+	require.NoError(t, p.Kill(master)) // now its vote is needed
+	p.start()
+	require.Equal(t, "v\n", p.ok("get", "k"))
 }
 
 // A node was away for a few hundred large updates, and is restarted before the next one is
@@ -57,13 +87,7 @@ func TestRestartAfterLargeUpdates(t *testing.T) {
 		require.Zero(t, code, out)
 	}
 	require.NoError(t, p.Start(away))
-	p.eventually(time.Minute, "the node is well again", func() string {
-		said, code := p.run("node", "health", away)
-		if code == 0 {
-			return ""
-		}
-		return said
-	})
+	p.well(away)
 	for _, name := range p.Names() {
 		if name != master && name != away {
 			require.NoError(t, p.Kill(name))
@@ -88,12 +112,7 @@ func TestOneWrongByteInTheLog(t *testing.T) {
 	for range 10 {
 		p.ok("set", "x", "w")
 	}
-	p.eventually(30*time.Second, "the node is well again", func() string {
-		if said, code := p.run("node", "health", other); code != 0 {
-			return said
-		}
-		return ""
-	})
+	p.well(other)
 	for _, name := range p.Names() { // now its vote is needed
 		if name != master && name != other {
 			require.NoError(t, p.Kill(name))
@@ -150,7 +169,7 @@ func TestDamageBehindATornWrite(t *testing.T) {
 	flip(t, path, offsets[len(offsets)-1]+8)
 	said, code := p.run("log", "verify", p.home(name))
 	require.Equal(t, 9, code, said)
-	require.Contains(t, said, "DAMAGED 001.tlog: batch 13")
+	require.Contains(t, said, fmt.Sprint("DAMAGED 001.tlog: batch ", len(offsets)-1))
 }
 
 // The collector that reads the nodes' output is restarted. A log that nobody reads is
