@@ -18,7 +18,8 @@
 //   - One worker per kind of job (jobs.go): a sync that takes a second delays
 //     votes, never heartbeats, and a checkpoint neither.
 //   - Per peer one connection that we dialled and only write to, and one that the
-//     peer dialled and we only read from (transport.go, dialer.go, acceptor.go).
+//     peer dialled and we only read from (transport.go, dialer.go, acceptor.go). Peers come
+//     and go with the Replica's table of seats (peers.go); package route chooses their addresses.
 //   - The client service: a reader and a writer per connection (service*.go).
 //   - Optionally the admin listener (admin.go): a page for people (statushtml.go),
 //     /statusz (statuspage.go), /livez and /readyz (health.go), /metrics
@@ -54,7 +55,7 @@
 //
 //	config, server, loop, mailbox       a node from its start on: one loop, and what it is fed with
 //	jobs, disks, split                  background work; the log's and the store's directories
-//	transport, dialer, handshake,
+//	transport, peers, peer, dialer,
 //	incoming, acceptor                  connections between nodes
 //	service*, backups                   clients: requests, answers, fairness, limits
 //	admin*, control, orders, stop       what operators see and order

@@ -135,7 +135,7 @@ func (s *Server) leftOut(st *replica.Status) string {
 	if s.cfg.node(st.Name).Learner {
 		return ""
 	}
-	return withoutVote(st)
+	return whyNoVoter(st)
 }
 
 // readFailing: a consistent read sent here is served, or sent to the master. A

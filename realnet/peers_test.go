@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/route"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 // briefLease keeps readmission short. Its tests hold however often a busy machine changes the master.
@@ -238,4 +239,37 @@ func TestPeers_SeatsOfNodesThatAreNoMembersAreUsedAgain(t *testing.T) {
 		require.Error(t, p.ctx.Err(), "%s is still looked for", p.name)
 	}
 	tr.linked(0, "n1", tr.nodes[1].PeerPort)
+}
+
+// A client that tries nothing again is served by a master that the new voters have yet to elect.
+func TestPeers_ClientsWaitWhileTheirMasterIsElectedAgain(t *testing.T) {
+	tr := foundedTrio(t, 3, func(_ int, c *Config) { c.LeasePeriod, c.Master = testLease, "n0" })
+	s := tr.servers[tr.master()]
+	var held []core.Envelope
+	onLoop := func(f func()) { require.NoError(t, s.mail.putAdmin(func(*replica.Replica, core.Instant) { f() })) }
+	onLoop(func() {
+		s.loop.send = func(envs []core.Envelope) {
+			for _, e := range envs {
+				if e.Msg.Kind() == core.KindPrepare {
+					held = append(held, e)
+				} else {
+					s.peers.send([]core.Envelope{e})
+				}
+			}
+		}
+	})
+	eventually(t, "the master stands again", func() bool {
+		_ = s.mail.putAdmin(func(r *replica.Replica, now core.Instant) {
+			r.ChangeMembers(now, core.Order{Verb: core.VerbRemove, Node: core.Member{Name: "n2"}, Repeated: true}, func(replica.Answer) {})
+		})
+		return s.status().Role == core.RoleCandidate
+	})
+	require.Equal(t, "n0", string(s.service.whoMaster().Bytes))
+	require.True(t, s.service.progressPossible())
+	c := connect(t, s.ClientAddrs()[0])
+	c.say(set("k", "1"))
+	eventually(t, "the update waits", func() bool { return s.status().Queued == 1 })
+	onLoop(func() { s.loop.send = s.peers.send; s.peers.send(held) })
+	require.Nil(t, c.hear(wire.OpSet).Err)
+	require.NotContains(t, tr.logs.String(), "no longer serves")
 }

@@ -59,8 +59,8 @@ func (v votes) String() string {
 	}
 }
 
-// withoutVote says why a node of a founded cluster is no voter, and what changes that; "" if it is one.
-func withoutVote(st *replica.Status) string {
+// whyNoVoter says why a node of a founded cluster is no voter, and what changes that; "" if it is one.
+func whyNoVoter(st *replica.Status) string {
 	switch m := &st.Members; {
 	case st.Role == core.RoleBlank || m.Voter(st.Name) != nil:
 		return ""

@@ -217,3 +217,13 @@ func TestReader_TellsTheAddresseeAndSkips(t *testing.T) {
 	r = NewReader(bytes.NewReader(long[:len(long)-1]), MaxBody)
 	require.ErrorIs(t, r.PassOver(MaxBody, nil), io.ErrUnexpectedEOF)
 }
+
+func TestEnvelopes_GetTheSeatsOfTheConnection(t *testing.T) {
+	e := core.Envelope{From: 5, To: 6, Version: localSeats, Msg: &core.Probe{}}
+	envs, err := Envelopes(nil, AppendEnvelope(nil, &e), 1, 2)
+	require.NoError(t, err)
+	require.Equal(t, []core.Seat{1, 2}, []core.Seat{envs[0].From, envs[0].To})
+	e.Version--
+	_, err = Envelopes(nil, AppendEnvelope(nil, &e), 1, 2)
+	require.ErrorIs(t, err, ErrAddress, "an older peer means the same seats in what it says")
+}

@@ -101,8 +101,12 @@ func (t *Table) open(s Source, now time.Time) bool {
 
 // away says that nothing shows the peer to be alive, for long enough.
 func (t *Table) away(now time.Time) bool {
-	calls := slices.ContainsFunc(t.callers, func(c *Caller) bool { return c.Proven && t.right(c.Disk) })
-	return !calls && (t.link == nil || t.retired(t.link.Disk)) && now.Sub(t.lostAt) >= t.grace
+	return !t.calls() && (t.link == nil || t.retired(t.link.Disk)) && now.Sub(t.lostAt) >= t.grace
+}
+
+// calls says that the voter has a connection to this node.
+func (t *Table) calls() bool {
+	return slices.ContainsFunc(t.callers, func(c *Caller) bool { return c.Proven && t.right(c.Disk) })
 }
 
 func (t *Table) addresses(s Source) (all []string) {
@@ -158,7 +162,7 @@ func (t *Table) Miss(addr string) {
 func (t *Table) Offer(l *Link, s Source, now time.Time) bool {
 	if !t.right(l.Disk) {
 		t.Miss(l.Dialled)
-		if !t.missedAt(t.known.File, t.known.Log) {
+		if t.calls() || !t.missedAt(t.known.File, t.known.Log) {
 			return false
 		}
 	}
