@@ -125,6 +125,15 @@ func (n *Node) onReportReply(from Seat, m *ReportReply) {
 	n.onAgreedMarks(m.Marks)
 }
 
+// callJoining speaks to the node that is to get a vote, if that is silent. It may have missed that it was
+// removed once, and ask only voters that are gone: so it hears of this epoch.
+func (n *Node) callJoining() {
+	if seat := n.SeatOf(n.mem.Joining); seat != NoSeat && !n.applies(seat) {
+		n.send(seat, &Probe{Life: n.cfg.Seed}) // the answer names its disk, for the next time
+		n.send(seat, &ReportReply{Commit: n.lrn.commit})
+	}
+}
+
 // applies reports whether a node without a vote has reported from a seat within a lease period.
 func (n *Node) applies(seat Seat) bool {
 	a := &n.lrn.peers[seat].applicant

@@ -122,6 +122,7 @@ func (n *Node) tickMaster() {
 		n.heartbeat()
 		n.raiseVersion()
 		n.waiveLostDisks()
+		n.callJoining()
 		n.pro.admit.due = true
 	}
 	n.tickAdmissions()
