@@ -17,6 +17,9 @@ import (
 
 // deliver hands a message to the process.
 func (n *Node) deliver(now core.Instant, env core.Envelope) {
+	if _, news := env.Msg.(*core.ReportReply); news || env.Epoch > n.W.Truth.Commits.Of(n.Seat)+1 {
+		n.Source.Vain = n.Source.Vain && env.From != n.Source.From // a node that tells of more may be asked out of turn
+	}
 	switch m := env.Msg.(type) {
 	case *core.SnapshotOffer:
 		if n.closing || slices.ContainsFunc(n.Waiting, func(r *Request) bool { return r.stops }) {

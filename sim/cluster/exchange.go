@@ -8,12 +8,13 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/trace"
 )
 
-// exchanges is about a node that has got another disk than the one it ran on.
+// exchanges is about a node whose disk or vote changes.
 type exchanges struct {
 	Exchanged   int               // how often
 	Moves       int               // to a machine with another address
 	Unopened    bool              // no process has started on the present one yet
 	Forgot      core.Acknowledged // what it held before it was last rolled back
+	changeSteps uint32            // that it took part in (midchange.go)
 	listed      core.SeatSet      // the voters that its file has beside the founders
 	exchangedAt core.Instance     // so much was chosen by the last time
 }

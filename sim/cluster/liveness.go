@@ -295,7 +295,7 @@ func (l *Liveness) present() []*Node {
 	return all
 }
 
-func (n *Node) present() bool { return !n.LeftOut && !n.Off && n.Gap.heals() }
+func (n *Node) present() bool { return !n.LeftOut && !n.Off && n.Gap.heals() && !n.abandoned() }
 
 // disagreement compares the states of nodes that have applied as much.
 func (l *Liveness) disagreement() string {

@@ -86,3 +86,15 @@ func (l *Liveness) followChanges() {
 		l.Until = max(l.Until, w.Now+livenessBound*w.longestPeriod()+takesIn(&w.Opts, int64(w.Truth.Ghost.Delta)))
 	}
 }
+
+// abandoned reports whether the node has missed that it was removed, and no voter that it knows is one
+// any more. Nobody has a reason to call it.
+func (n *Node) abandoned() bool {
+	w, g := n.W, n.W.Truth.Ghost
+	if g.Newest().Seats.Has(n.Seat) || !n.Ledger.VotesAt(w.Truth.Commits.Of(n.Seat)+1) || g.Members().Joining == n.Name() {
+		return false
+	}
+	return !slices.ContainsFunc(w.Nodes, func(o *Node) bool {
+		return (n.Voters() & g.Newest().Seats).Has(o.Seat) && o.present()
+	})
+}

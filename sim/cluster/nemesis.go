@@ -204,6 +204,9 @@ func (w *World) Heal() {
 // Sees takes in a message that leaves a node.
 func (m *Nemesis) Sees(n *Node, msg core.Message) {
 	w := m.W
+	if a, ok := msg.(*core.Accept); ok && len(a.Values) == 1 && a.Values[0].Kind() == core.KindMembers {
+		n.takesPart()
+	}
 	if c, ok := msg.(*core.SnapshotChunk); !ok || c.Done || c.Gone || m.SourcesDie == 0 || w.Healed {
 		return
 	}

@@ -113,7 +113,7 @@ func (n *Node) Config() replica.Config {
 			Alpha: core.DefaultAlpha, Seed: dice.Next(), Speaks: n.Speaks},
 		Dir:   LogDir,
 		Rand:  dice.Fill,
-		Trace: func(_ core.Instant, e core.Event) { w.Checks.Traced(n, &e) },
+		Trace: n.traced,
 	}
 	w.Opts.Roles(&cfg.Core)
 	n.editFile(&cfg.Core)

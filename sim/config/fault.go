@@ -127,6 +127,7 @@ const (
 	FaultPairs
 	FaultSwitchOff
 	FaultReadmitted
+	FaultMidChange
 	faultEnd
 )
 
@@ -267,6 +268,8 @@ var classes = [faultEnd]FaultClass{
 	FaultLoseSite:      {Name: "lose-site", Family: cuts, What: "a datacentre never comes back, and an operator waives it", Shows: "a datacentre never comes back, and all nodes that know the operator's order are restarted"},
 	FaultAstray:        {Name: "astray", Family: damage, What: "a store executes an update otherwise than all others", Shows: "a store is wrong, and its log and its disk are right"},
 	FaultOlder:         {Name: "older", Family: people, What: "a process is of the build before", Shows: "nodes of two builds work together, and some go back again"},
+	FaultMidChange: {Name: "mid-change", Family: ends, What: "a fault strikes a node as it proposes a change of members, learns of it, or crosses its boundary",
+		Shows: "a change is left half done, and nodes are on both sides of a boundary", PPM: []int{0, 50_000, 200_000}},
 	FaultPairs: {Name: "pairs", Family: messages, What: "a frame waits until the next one of its link leaves, and both arrive at once",
 		Shows: "an answer and the next question come in one turn", PPM: []int{0, 0, 0, 100_000, 500_000}},
 }

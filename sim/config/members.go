@@ -8,7 +8,7 @@ import (
 )
 
 // MemberFaults are the classes that change who votes, and what they lead to.
-var MemberFaults = []Fault{FaultWipe, FaultLogLost, FaultUnmounted, FaultRollback, FaultReadmitted, FaultAdd, FaultRemove, FaultReplace, FaultPromote, FaultSwitchOff}
+var MemberFaults = []Fault{FaultWipe, FaultLogLost, FaultUnmounted, FaultRollback, FaultReadmitted, FaultAdd, FaultRemove, FaultReplace, FaultPromote, FaultSwitchOff, FaultMidChange}
 
 // Those of them that take a disk's promises, and those that are an operator's.
 const (
@@ -61,5 +61,9 @@ func bareMembers(o *Options, s *choice.Stream) {
 	}
 	o.Delay, o.Sync, o.Lose = choice.Pick(s, "local", "lan", "distant"), choice.Pick(s, "fast", "slow"), choice.Pick(s, 0, 0, 100_000)
 	o.Clients, o.Ops, o.Period, o.JobCrash, o.LeaveOut = 2, 40, 10, choice.Pick(s, 0, 0, 10_000), s.Below(3) == 0
+	o.Rates[FaultMidChange], o.Replay = choice.Pick(s, 0, 100_000, 300_000), choice.Pick(s, 0, 0, 50_000)
+	if s.Below(4) == 0 {
+		o.Faults, o.Rot = o.Faults.With(FaultFlip), choice.Million
+	}
 	o.swarmDelta(s)
 }

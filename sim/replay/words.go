@@ -109,6 +109,7 @@ var phrases = []phrase{
 		choice: from1(times(func(o *config.Options) choice.Law { return choice.ReplayLaw(o.Lease) }))},
 	{kind: choice.DecideHaunt, text: "with the {N} ballot of {A} old answer {M} comes again after {C}",
 		choice: from1(times(func(o *config.Options) choice.Law { return choice.HauntLaw(o.Lease) }))},
+	{kind: choice.DecideMidChange, text: "the {N} step of {A} in a change of members brings {C}", choice: cluster.MidChangeWords},
 	{kind: choice.DecideBuild, text: "the {N} process of {A} is of the build before"},
 	{kind: choice.DecideCrawl, text: "the {N} {job} of {A} crawls for {C}", choice: from1(times(func(o *config.Options) choice.Law { return choice.CrawlLaw(o.Lease) }))},
 	{kind: choice.DecideSyncAim, text: "the {N} sync of {A} that goes wrong is of {C}", choice: words("", "the-store", "its-meta-page", "its-meta-page-again")},
