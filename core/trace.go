@@ -82,7 +82,7 @@ func (n *Node) Restarted() []Event {
 	e := Event{Promised: n.acc.promised, Commit: n.lrn.commit, Role: n.pro.role, Period: n.lse.longest}
 	e.Action, e.Round = ActRestart, uint64(n.lse.longest) // 0: never granted
 	events := []Event{e}
-	events[0].Instance = n.mem.Epoch
+	events[0].Instance = n.loc.chosen.Members.Epoch // a store that has outlived its log has one too
 	e.Round, e.Period = 0, 0
 	for k, h := range n.acc.held {
 		e.Action, e.Ballot, e.Instance, e.Digest = ActHeld, h.ballot, n.acc.base+Instance(k)+1, h.value.Digest()
