@@ -6,7 +6,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
 // A file of the log gets a sixteenth of its disk at most: the reserve, the file that is
@@ -32,14 +31,6 @@ func (c *Config) segment(log disk.Disk) (int64, error) {
 		c.Log.Info("the log has small files, for its disk is small", "node", c.Name, "disk_mib", size>>20, "file_mib", most>>20)
 		return most, nil
 	}
-}
-
-// roomOn is what was last seen of a disk's room; zero where it doesn't tell.
-func roomOn(d disk.Disk) osdisk.Room {
-	if s, ok := d.(interface{ Room() osdisk.Room }); ok {
-		return s.Room()
-	}
-	return osdisk.Room{}
 }
 
 // diskSize is the size of the disk of log or store, whichever has less room; 0: not known.

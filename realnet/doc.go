@@ -61,6 +61,6 @@
 //	admin*, control, orders, stop       what operators see and order
 //	health, votes, metrics, histogram,
 //	tally, jobmeter, statuspage         figures, and what they mean
-//	admission, descriptors, memory,
+//	admission, resources,
 //	pace, hanging, warnings             what keeps strangers and slow parts from harming the node
 package realnet

@@ -116,3 +116,11 @@ func (s *split) Room() osdisk.Room { return roomOn(s.log) }
 
 // Free implements disk.Disk: what is left for the log, which goes on without the archive.
 func (s *split) Free() (uint64, error) { return s.log.Free() }
+
+// roomOn is what was last seen of a disk's room; zero where it doesn't tell.
+func roomOn(d disk.Disk) osdisk.Room {
+	if s, ok := d.(interface{ Room() osdisk.Room }); ok {
+		return s.Room()
+	}
+	return osdisk.Room{}
+}

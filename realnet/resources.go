@@ -2,7 +2,10 @@ package realnet
 
 import (
 	"fmt"
+	"math"
 	"runtime/debug"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/openvstorage/arakoon-go/realnet/machine"
 )
@@ -63,3 +66,20 @@ const leastPart = 40 << 20
 
 // part is what stays of a bound, in bytes, on a node with little memory.
 func (l *Limits) part(bound int) int { return max(bound/max(l.Scarcity, 1), min(bound, leastPart)) }
+
+// ownDescriptors is how many file descriptors a node keeps for itself: log and store,
+// connections to peers, the admin port, and clients that are being refused. Without one
+// the log can't go on, and the node ends.
+const ownDescriptors = 192
+
+// leaveDescriptors lets clients and strangers have no more connections than the process
+// has file descriptors for.
+func (l *Limits) leaveDescriptors() {
+	var r unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &r) != nil {
+		return // then there is nothing to go by
+	}
+	all := int(min(r.Cur, math.MaxInt32))
+	l.PeerConnects = min(l.PeerConnects, max(all/8, 16))
+	l.Connections = min(l.Connections, max(all-l.PeerConnects-ownDescriptors, 1))
+}
