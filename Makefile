@@ -149,7 +149,7 @@ attack-planted: ## attacks on nodes without two of their defences: both must suc
 
 ##@ Every interleaving of a small cluster
 
-.PHONY: explore cover-spec
+.PHONY: explore explore-members cover-spec
 explore: ## visits every reachable state and checks the rules of consensus there
 	@$(BUILD) -o bin/arakoon-sim ./cmd/arakoon-sim
 	@echo $(EXPLORE) | $(STEP) explore xargs -n 1 -P $(or $(JOBS),2) bin/arakoon-sim explore --quiet --for 5m --bounds
@@ -161,7 +161,18 @@ EXPLORE ?= ballots=3,values=1,crashes=1,slow=0,catchup=0,standers=2,spec=0 \
   waivers=1,ballots=2,values=0,crashes=1,slow=0,catchup=0,standers=2 \
   ballots=2,values=0,crashes=0,slow=0,alarms=1 \
   ballots=1,values=1,crashes=0,hints=1,alarms=1 \
+  nodes=2,replace=1,delta=3,values=1,crashes=1,slow=0 \
   ballots=1,values=1,crashes=1
+
+explore-members: ## the same while a voter is replaced, with a ballot before and one behind the boundary
+	@$(BUILD) -o bin/arakoon-sim ./cmd/arakoon-sim
+	@echo $(REPLACED) | $(STEP) explore-members xargs -n 1 -P $(or $(JOBS),2) bin/arakoon-sim explore --quiet --for 10m --bounds
+
+# One of three, whose successor catches up and votes; one of three, the master or not; one of two,
+# with late syncs and a power loss. A walk fails unless it ends, and got behind the boundary.
+REPLACED ?= replace=3,standers=1,values=0,crashes=0,slow=0 \
+  replace=1,values=0,crashes=0,slow=0,catchup=0 \
+  nodes=2,replace=1,values=0,crashes=1
 
 cover-spec: ## how many of the spec's states and transitions the core reaches, and why not the others
 	@$(BUILD) -o bin/arakoon-sim ./cmd/arakoon-sim
@@ -265,7 +276,7 @@ nightly: ## what takes long, all of it, whatever fails: hunts, power, mutants, t
 status: ## runs targets and writes their last lines into docs/status.md (WHAT='demo "hunt FOR=10m"')
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
-NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds test-planted tla tla-traces oracle hunt-planted power treecrash \
+NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
 	mutants torture "torture TINY=1" upgrade heal members attack attack-planted outside bigstore catchup handover steady sites fuzz
 
 .PHONY: ci

@@ -51,7 +51,12 @@ func (e *Explorer) dead(m *machine, env *core.Envelope) bool {
 
 // crossesEpochs says whether a kind of message means anything to a node of a later epoch.
 func crossesEpochs(kind core.MessageKind) bool {
-	return kind == core.KindFetch || kind == core.KindEntries || kind == core.KindRelease || kind == core.KindReport
+	switch kind {
+	case core.KindFetch, core.KindEntries, core.KindRelease, core.KindReport, core.KindReportReply, core.KindProbe, core.KindIdentity:
+		return true
+	default:
+		return false
+	}
 }
 
 // outdated is dead within an epoch, for a machine that knows so much as chosen for good.

@@ -16,6 +16,7 @@ func TestDeadMessagesAreMissedByNobody(t *testing.T) {
 		"ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2",
 		"ballots=1,values=0,crashes=0,alarms=1",
 		"ballots=1,values=0,crashes=0,handovers=1,rounds=1,standers=2,slow=0",
+		"nodes=2,replace=1,values=0,crashes=1,slow=0",
 	} {
 		whole, less := walk(t, bounds+",spec=0,bury=0"), walk(t, bounds+",spec=0")
 		require.Nil(t, less.Found())

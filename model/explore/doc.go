@@ -13,8 +13,8 @@
 // every node may: take any message that was ever sent to it; have its oldest append
 // made durable; let a timer go off; lose power, keeping any prefix of what it had
 // written and not synced, and start again; take a client's value; be told to hand
-// mastership over, or to count without a datacentre. Bounds limit how often. Host work
-// that has no choices is done at once: what is chosen is applied, what a peer fetches is
+// mastership over, to count without a datacentre, or to replace a voter. Bounds limit how
+// often. Host work that has no choices is done at once: what is chosen is applied, what a peer fetches is
 // read from the log.
 //
 // The network keeps every message for ever and need never deliver one. So loss,
@@ -70,6 +70,7 @@
 // # Reading order
 //
 //	bounds      what limits a walk
+//	cluster     the nodes and their genesis
 //	timers      how time stands still
 //	disk        what power loss leaves
 //	machine     states of single nodes, messages, values by number
@@ -77,6 +78,7 @@
 //	claims      rules that one machine shows: externalize after durable, P1a, P1b
 //	judge       rules that only all together show: agreement, P2c, commit
 //	locality    two datacentres, and what operators say about them
+//	members     a voter that is replaced, and the voters of an instance
 //	oracle      the spec's next-state relation
 //	world       worlds, answers
 //	dead        messages that leave the network

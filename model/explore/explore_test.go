@@ -37,6 +37,7 @@ func TestSmallSpacesHaveExactlySoManyWorlds(t *testing.T) {
 		{"ballots=2,values=0,crashes=0,slow=0", 4138, 11229, 20},
 		{"nodes=2,ballots=1,values=0,crashes=0,handovers=1,rounds=1,alarms=0", 591, 1396, 20},
 		{"ballots=1,values=0,crashes=0,slow=0,catchup=0,standers=1,waivers=2", 5590, 20407, 20},
+		{"nodes=2,replace=1,values=0,crashes=0,slow=0", 1598, 4103, 25},
 	} {
 		e := walk(t, c.bounds)
 		require.Nil(t, e.Found(), "%s: %+v %v", c.bounds, e.Found(), e.Path())
@@ -45,7 +46,21 @@ func TestSmallSpacesHaveExactlySoManyWorlds(t *testing.T) {
 		require.Equal(t, c.worlds, f.Distinct, c.bounds)
 		require.Equal(t, c.transitions, f.Transitions, c.bounds)
 		require.Equal(t, c.depth, f.Depth, c.bounds)
+		require.False(t, e.MissedBoundary(), c.bounds)
+	}
+}
 
+// Of two new voters both are needed, and the one that enters can't catch up.
+func TestAWalkThatStaysBeforeTheBoundarySaysSo(t *testing.T) {
+	e := walk(t, "nodes=2,replace=1,values=0,crashes=0,slow=0,catchup=0")
+	require.True(t, e.Exhausted())
+	require.True(t, e.MissedBoundary())
+}
+
+func TestOnlyAVoterIsReplaced(t *testing.T) {
+	for _, bounds := range []string{"replace=4", "nodes=5,replace=1", "replace=1,waivers=1"} {
+		_, err := ParseBounds(DefaultBounds(), bounds)
+		require.ErrorContains(t, err, "needs", bounds)
 	}
 }
 

@@ -24,6 +24,7 @@ func TestPlantedBugsHaveShortestPaths(t *testing.T) {
 		{"waive-counts-early", "waivers=1,values=0,crashes=0,slow=0,catchup=0,standers=1", "locality", 7},
 		{"waive-alone", "waivers=2,values=0,crashes=0,slow=0,catchup=0,standers=1", "setting", 10},
 		{"ballots-not-unique", "ballots=2,slow=0,crashes=0,catchup=0,standers=2", "durable", 5},
+		{"ballot-goes-on", "nodes=2,replace=1,slow=0", "boundary", 12},
 	} {
 		core.Unplant()
 		require.NoError(t, core.Plant(c.bug))
@@ -47,6 +48,17 @@ func TestPlantedBugsHaveShortestPaths(t *testing.T) {
 		require.NoError(t, err)
 		shown, _ = again.Replay(f.Steps) // without the bug most paths can't be taken to their end
 		require.Nil(t, shown, c.bug)
+	}
+}
+
+func TestPlantedBugsAtABoundaryAreSeenByTheSpec(t *testing.T) {
+	defer core.Unplant()
+	for _, c := range []struct{ bug, action string }{{"ballot-goes-on", "Switch"}, {"roll-not-written", "Restart"}, {"learner-counted", "Commit"}} {
+		core.Unplant()
+		require.NoError(t, core.Plant(c.bug))
+		e := walk(t, "nodes=2,replace=1,values=0,slow=0,alarms=1,spec=2")
+		require.NotNil(t, e.Found(), c.bug)
+		require.Contains(t, e.Found().Text, c.action+" is not enabled", c.bug)
 	}
 }
 

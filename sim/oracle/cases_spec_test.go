@@ -88,7 +88,41 @@ func elected() (*enacted, core.Ballot) {
 	return enact().stands(0, 1, b, 1).leads(0, b, 0b011), b
 }
 
+// atBoundary is a run in which node 0 has got all chosen before a boundary, behind which node 1 has
+// no vote and node 2 is member 4. Node 2 has caught up.
+func atBoundary() (*enacted, core.Ballot) {
+	p, b := elected()
+	p.s.Changed(1, 3, []core.MemberID{1, 0, 4})
+	for i := core.Instance(1); i < 3; i++ {
+		p.proposes(0, b, i, 7).syncs(0).accepts(1, b, i, 7).syncs(1).commits(0, b, i)
+		p.takes(2, core.Event{Action: core.ActTake, Ballot: b, Instance: i, Digest: 7}, func(e *core.Event) { e.Commit = i })
+	}
+	return p, b
+}
+
+// behindBoundary is that run when nodes 0 and 2 have entered the new configuration.
+func behindBoundary() *enacted {
+	p, b := atBoundary()
+	enters := core.Event{Action: core.ActSwitch, Instance: 3}
+	p.takes(0, core.Event{Action: core.ActStepDown, Ballot: b}, func(e *core.Event) { e.Role = core.RoleFollower })
+	return p.takes(0, enters, nil).takes(2, enters, nil)
+}
+
 var stepCases = []Case{
+	{Flaw: "a ballot goes on behind its boundary", Play: func(flawed bool) *Violation {
+		p, b := atBoundary()
+		if !flawed {
+			b = Ballot(2, 1)
+			p = behindBoundary().stands(0, 2, b, 2).leads(0, b, 0b101)
+		}
+		return p.proposes(0, b, 3, 8).found
+	}},
+	{Flaw: "an old voter promises a ballot of the new ones", Play: func(flawed bool) *Violation {
+		return behindBoundary().stands(0, Pick[core.Seat](flawed, 1, 2), Ballot(2, 1)).found
+	}},
+	{Flaw: "a node stands under the member id that it had before", Play: func(flawed bool) *Violation {
+		return behindBoundary().stands(2, 0, Pick(flawed, Ballot(2, 3), Ballot(2, 4))).found
+	}},
 	{Flaw: "a promise counts before it is durable", Play: func(flawed bool) *Violation {
 		p := enact().stands(0, 1, Ballot(1, 1))
 		if !flawed {
