@@ -40,7 +40,7 @@ func (a *app) memberLsVerb() *cobra.Command {
 		Long: `Print the members as the master knows them, or else the node that knows most. One running
 node of the configuration is enough. With --output ini it prints a file for nodes and clients:
 the members, their addresses and cluster_incarnation from the cluster, all else but comments
-from --config.`,
+from --config, also its learners that are no members.`,
 		Example: `  arakoon member ls
   arakoon member ls -o json
   arakoon member ls -o ini > new.ini`,

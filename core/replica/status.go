@@ -136,7 +136,7 @@ func (r *Replica) waitingFor() string {
 	case r.node.Exhausted():
 		return "no ballot is left in which this node could be elected: move the data to a new cluster"
 	case r.node.Role() == core.RoleBlank && r.cfg.Core.Existing != "":
-		return "this node's log directory is empty, though cluster_incarnation says that the cluster exists: look whether its disk is mounted. It joins as soon as a node that has the data is up"
+		return "this node's log directory is empty, though cluster_incarnation says that the cluster exists: look whether its disk is mounted. It joins as soon as a node that has the data is up; a new member after arakoon member add"
 	case r.node.LacksLog():
 		return "this node has a store and an empty log directory: look whether that disk is mounted. It joins as soon as a node of the store's cluster is up; to found a new one, move the store away"
 	case r.node.Role() == core.RoleBlank && missing != "":

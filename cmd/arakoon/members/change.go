@@ -34,11 +34,7 @@ type Changer struct {
 
 // Prepare finds the master and checks the nodes that are to join. It changes nothing.
 func (c *Changer) Prepare(ctx context.Context, newcomers []*ini.Node) error {
-	known := *c.File // without the newcomers, which may have founded a cluster of their own
-	known.Nodes = slices.DeleteFunc(slices.Clone(known.Nodes), func(n ini.Node) bool { return slices.Contains(newcomers, c.File.Node(n.Name)) })
-	if c.known = &known; len(known.Nodes) == 0 {
-		c.known = c.File
-	}
+	c.known = c.without(ctx, newcomers)
 	if err := c.findMaster(ctx); err != nil {
 		return err
 	}
@@ -51,6 +47,20 @@ func (c *Changer) Prepare(ctx context.Context, newcomers []*ini.Node) error {
 		}
 	}
 	return nil
+}
+
+// without returns the file without the newcomers, which may have founded a cluster of their own;
+// all of it if only they answer.
+func (c *Changer) without(ctx context.Context, newcomers []*ini.Node) *ini.Config {
+	if len(newcomers) == 0 {
+		return c.File
+	}
+	rest := *c.File
+	rest.Nodes = slices.DeleteFunc(slices.Clone(rest.Nodes), func(n ini.Node) bool { return slices.Contains(newcomers, c.File.Node(n.Name)) })
+	if _, err := Take(ctx, &rest).Best(); errors.Is(err, client.ErrUnavailable) {
+		return c.File
+	}
+	return &rest
 }
 
 // Members returns the membership as the master last told it.

@@ -220,9 +220,9 @@ func (h *holder) openLog(o *Options, n *Node) error {
 		d.Close()
 		return fmt.Errorf("there is no log in %s: %w", n.LogDir, err)
 	}
-	newest, _ := h.store.Checkpoints()
-	h.log, h.opened, err = tlog.Open(d, tlog.Options{Dir: ".", ClusterID: o.ClusterID, Node: n.Name, Rand: random,
-		Checkpoint: newest, Installed: h.store.Installed()})
+	options := tlog.Options{Dir: ".", ClusterID: o.ClusterID, Node: n.Name, Rand: random}
+	options.Beside(h.store)
+	h.log, h.opened, err = tlog.Open(d, options)
 	if err == nil && h.storeDisk != nil {
 		err = h.store.Bind(h.opened.Incarnation) // refuses the store of another log
 	}
