@@ -108,6 +108,7 @@ func TestMembers_MoreNamesThanSeats(t *testing.T) {
 	c.update()
 }
 
+// Limit: members
 func TestOrders_RefusedForWhatTheySay(t *testing.T) {
 	c := founded(t, "a")
 	c.refuses(Order{Verb: VerbAdd}, "needs a verb and a name")

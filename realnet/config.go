@@ -91,7 +91,7 @@ type Node struct {
 	AdminPort  int      // 0: no admin listener
 	AdminIP    string   // empty: 127.0.0.1
 	Datacentre string
-	Learner    bool // never votes
+	Learner    bool // is none of the founding voters
 	Witness    bool // votes and keeps the log, serves no data
 }
 
