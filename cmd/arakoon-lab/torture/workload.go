@@ -32,7 +32,7 @@ type workload struct {
 	seed     uint64
 	timeout  time.Duration         // of an operation
 	refused  atomic.Int64          // operations that nobody took within that time
-	unknown  atomic.Int64          // updates whose outcome is
+	unknown  atomic.Int64          // updates that may or may not have been carried out
 	killed   sync.Map              // names of the nodes that were switched off
 	failure  atomic.Pointer[error] // the first that no such node explains
 
@@ -162,10 +162,12 @@ func (w *workload) note(err error) error {
 	return err
 }
 
+// ofKilled reports whether an error is that of a broken connection to a node that was killed.
 func (w *workload) ofKilled(err error) (killed bool) {
 	if e := (*client.Error)(nil); errors.As(err, &e) {
-		name, _, _ := strings.Cut(e.Endpoint, " ")
-		_, killed = w.killed.Load(name)
+		for name := range w.killed.Range {
+			killed = killed || strings.HasPrefix(fmt.Sprint(e.Cause), name.(string))
+		}
 	}
 	return killed
 }
