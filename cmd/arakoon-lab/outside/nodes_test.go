@@ -61,14 +61,14 @@ func (p *trial) well(name string) {
 	})
 }
 
-// Somebody makes room by removing "logs". The node starts beside its store, and votes again.
+// All files of a log are gone. The node starts beside its store, and votes again.
 func TestLogFilesRemoved(t *testing.T) {
 	p := begin(t, 3, cluster.Setting{Key: "checkpoint_entries", Value: "1"})
 	master, other := p.master()
 	for range 10 {
 		p.ok("set", "k", "v")
 	}
-	p.lose("*.tl*", other)
+	p.lose("ID* *.tl*", other)
 	p.well(other)
 	require.NoError(t, p.Kill(master)) // now its vote is needed
 	p.start()
@@ -169,7 +169,7 @@ func TestDamageBehindATornWrite(t *testing.T) {
 	flip(t, path, offsets[len(offsets)-1]+8)
 	said, code := p.run("log", "verify", p.home(name))
 	require.Equal(t, 9, code, said)
-	require.Contains(t, said, fmt.Sprint("DAMAGED 001.tlog: batch ", len(offsets)-1))
+	require.Regexp(t, fmt.Sprintf(`DAMAGED 001.tlog: batch \d+ at offset %d:`, offsets[len(offsets)-2]), said)
 }
 
 // The collector that reads the nodes' output is restarted. A log that nobody reads is
