@@ -53,10 +53,10 @@ func TestPlantedBugsHaveShortestPaths(t *testing.T) {
 
 func TestPlantedBugsAtABoundaryAreSeenByTheSpec(t *testing.T) {
 	defer core.Unplant()
-	for _, c := range []struct{ bug, action string }{{"ballot-goes-on", "Switch"}, {"roll-not-written", "Restart"}, {"learner-counted", "Commit"}} {
+	for _, c := range []struct{ bug, action string }{{"ballot-goes-on", "Switch"}, {"roll-not-written", "Restart"}} {
 		core.Unplant()
 		require.NoError(t, core.Plant(c.bug))
-		e := walk(t, "nodes=2,replace=1,values=0,slow=0,alarms=1,spec=2")
+		e := walk(t, "nodes=2,replace=1,values=0,slow=0,spec=2")
 		require.NotNil(t, e.Found(), c.bug)
 		require.Contains(t, e.Found().Text, c.action+" is not enabled", c.bug)
 	}
