@@ -285,7 +285,7 @@ func (n *Node) awaits(name string) string {
 		return "its disk was replaced by another, and gets the vote back only by arakoon member promote " + name
 	case a.VoidID > n.mem.LastID:
 		return "its log names a member id that was never given: start it with empty directories"
-	case !a.caughtUp:
+	case !a.caughtUp, voter == nil && a.Applied < n.mem.At: // a report from before the order may be of a disk that is gone
 		return fmt.Sprintf("it catches up, and has applied instance %d of %d", a.Applied, n.lrn.commit)
 	case a.Damaged:
 		return "its log is damaged: if that stays so, start it with empty directories"
