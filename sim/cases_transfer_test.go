@@ -6,7 +6,6 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/cluster"
-	"github.com/openvstorage/arakoon-go/sim/config"
 	"github.com/openvstorage/arakoon-go/sim/oracle"
 	"github.com/openvstorage/arakoon-go/sim/rules"
 )
