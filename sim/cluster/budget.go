@@ -1,13 +1,13 @@
 package cluster
 
 import (
-"slices"
+	"slices"
 
-"github.com/openvstorage/arakoon-go/core"
-"github.com/openvstorage/arakoon-go/sim/choice"
-"github.com/openvstorage/arakoon-go/sim/config"
-"github.com/openvstorage/arakoon-go/sim/oracle"
-"github.com/openvstorage/arakoon-go/sim/trace"
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/choice"
+	"github.com/openvstorage/arakoon-go/sim/config"
+	"github.com/openvstorage/arakoon-go/sim/oracle"
+	"github.com/openvstorage/arakoon-go/sim/trace"
 )
 
 // gap is something that production can't repair by itself yet, or not at once.

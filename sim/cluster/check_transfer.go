@@ -29,9 +29,9 @@ func (n *Node) deliver(now core.Instant, env core.Envelope) {
 		before := n.Replica.Status(now)
 		n.Replica.Deliver(now, env)
 		after := n.Replica.Status(now)
-if v := before.Members.Voter(config.NodeName(env.From)); v != nil && v.Incarnation == env.FromInc { // a stranger's counts only as an answer
-n.W.Report(rules.TakesOffer(n.Seat, m, &before, &after))
-}
+		if v := before.Members.Voter(config.NodeName(env.From)); v != nil && v.Incarnation == env.FromInc { // a stranger's counts only as an answer
+			n.W.Report(rules.TakesOffer(n.Seat, m, &before, &after))
+		}
 	case *core.SnapshotChunk:
 		if m.Gone {
 			n.transfer.Broken |= n.transfer.Newest & core.SeatSet(0).With(env.From)

@@ -1,12 +1,11 @@
 package cluster
 
 import (
-
-"github.com/openvstorage/arakoon-go/core"
-"github.com/openvstorage/arakoon-go/core/disk/simdisk"
-"github.com/openvstorage/arakoon-go/sim/config"
-"github.com/openvstorage/arakoon-go/sim/oracle"
-"github.com/openvstorage/arakoon-go/sim/trace"
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/sim/config"
+	"github.com/openvstorage/arakoon-go/sim/oracle"
+	"github.com/openvstorage/arakoon-go/sim/trace"
 )
 
 // exchanges is about a node whose disk or vote changes.

@@ -1,14 +1,14 @@
 package cluster
 
 import (
-"errors"
-"fmt"
+	"errors"
+	"fmt"
 
-"github.com/openvstorage/arakoon-go/core"
-"github.com/openvstorage/arakoon-go/core/replica"
-"github.com/openvstorage/arakoon-go/sim/choice"
-"github.com/openvstorage/arakoon-go/sim/config"
-"github.com/openvstorage/arakoon-go/sim/trace"
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/sim/choice"
+	"github.com/openvstorage/arakoon-go/sim/config"
+	"github.com/openvstorage/arakoon-go/sim/trace"
 )
 
 // MemberOrder is a change of members that an operator waits for. It is repeated, to any node that

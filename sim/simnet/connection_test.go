@@ -117,7 +117,7 @@ func TestK10JudgesTheCodec(t *testing.T) {
 	for name, change := range map[string]func(*Packet){
 		"that was damaged on its way":            func(p *Packet) { p.Mark = damaged },
 		"that arrived undamaged: frame checksum": func(p *Packet) { p.Frame[len(f)-1] ^= 1 },
-		"undamaged: frame addr":                  func(p *Packet) { p.From = 2 },
+		"not the one that was sent":              func(p *Packet) { p.From = 2 },
 	} {
 		w := newWires(choice.Schedule(nil), nil)
 		p := &Packet{To: 1, FromLife: 1, ToLife: 1, Frame: bytes.Clone(f)}
