@@ -21,7 +21,7 @@
 //     peer dialled and we only read from (transport.go, dialer.go, acceptor.go). Peers come
 //     and go with the Replica's table of seats (peers.go); package route chooses their addresses.
 //   - The client service: a reader and a writer per connection (service*.go).
-//   - Optionally the admin listener (admin.go): a page for people (statushtml.go),
+//   - Optionally the admin listener (admin.go): a page for people (status.html),
 //     /statusz (statuspage.go), /livez and /readyz (health.go), /metrics
 //     (metrics.go), orders of operators (control.go), /debug/pprof. What it tells
 //     comes from what the loop publishes: asking never waits for the loop.

@@ -81,8 +81,8 @@ func (a *app) printMembers(ms *client.Membership) error {
 		return err
 	}
 	count := members.Count(ms)
-	if !ms.Serving {
-		count += ", as far as " + ms.Source + " knows: no master answers"
+	if ms.Master != ms.Source {
+		count += ", as far as " + ms.Source + " knows, which is not the master"
 	}
 	_, err := fmt.Fprintln(a.out, count)
 	return err
