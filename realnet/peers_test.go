@@ -171,6 +171,7 @@ func TestPeers_ANewMachineWaitsForTheOldOneToGoAndThenKeepsItsName(t *testing.T)
 	tr.start(twin)
 	tr.linked(0, "n2", tr.nodes[twin].PeerPort)
 	tr.linked(1, "n2", tr.nodes[twin].PeerPort)
+	tr.voteSays(2, "this disk was replaced") // it is no longer listened to
 }
 
 func TestPeers_ADiskMovesToAnotherAddress(t *testing.T) {
