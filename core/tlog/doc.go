@@ -44,7 +44,8 @@
 // log.go is the front door; queue.go, sync.go, writer.go the way of a record to
 // the platter; cache.go, index.go, search.go, read.go, look.go the way back; open.go,
 // chain.go, scan.go, sight.go, judge.go, recover.go, damage.go, carry.go what happens
-// at a start; upkeep.go, compress.go, zeros.go, space.go, room.go, install.go what
+// at a start, beside.go and setting.go how it meets the store, repeated.go what headers
+// add up; upkeep.go, compress.go, zeros.go, space.go, room.go, install.go what
 // keeps it small; inspect.go says what a start would find; dump.go, ls.go, verify.go
 // show a log to people, offline.
 package tlog
