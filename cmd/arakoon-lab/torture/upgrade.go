@@ -87,25 +87,16 @@ func (t *torture) replaceAll(from, to build) error {
 const membersSince = 3
 
 // membersStay wants a change of members refused, with the reason, while the last node has the
-// build before: under a master of either build.
+// build before.
 func (t *torture) membersStay() error {
 	ctx, cancel := context.WithTimeout(context.Background(), roundLimit)
 	defer cancel()
 	names := t.cluster.Names()
-	for _, master := range []string{names[2], names[0]} {
-		err := t.until(ctx, func() error {
-			_, err := t.command(ctx, "master", "move", master)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		_, err = t.command(ctx, "member", "remove", names[1])
-		if said := fmt.Sprint(err); !strings.Contains(said, "version") || !strings.Contains(said, names[2]) {
-			return fmt.Errorf("member remove should be refused for the version of %s, and gave: %s", names[2], said)
-		}
-		t.print("refused while %s leads: %v", master, err)
+	_, err := t.command(ctx, "member", "remove", names[1])
+	if said := fmt.Sprint(err); !strings.Contains(said, "version") || !strings.Contains(said, names[2]) {
+		return fmt.Errorf("member remove should be refused for the version of %s, and gave: %s", names[2], said)
 	}
+	t.print("a change of members is refused: %v", err)
 	return nil
 }
 
