@@ -130,14 +130,15 @@ func (n *Node) nextLeader() Seat {
 		switch seat := n.SeatOf(v.Name); {
 		case seat == n.cfg.Self || seat == NoSeat || !n.mayLead(v):
 		case n.unfit(seat) != "" || hand.on && hand.to != NoSeat && hand.to != seat:
-			if anybody == n.cfg.Self || v.ID == n.mem.Change.In.ID {
+			if anybody == n.cfg.Self || v.ID == n.loc.chosen.Members.LastID {
 				anybody = seat
 			}
 		case best == NoSeat || n.pro.heirs[seat].through > n.pro.heirs[best].through:
 			best = seat
 		}
 	}
-	switch stays := n.mem.Change.Out != n.NameOf(n.cfg.Self); {
+	self := n.loc.chosen.Members.Voter(n.NameOf(n.cfg.Self))
+	switch stays := self != nil && self.ID == n.id.member; {
 	case stays && (!hand.on || best == NoSeat):
 		return n.cfg.Self
 	case best != NoSeat:

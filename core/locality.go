@@ -204,7 +204,7 @@ func (n *Node) waiveRefused(in Waive) string {
 		return fmt.Sprintf("no voter is in datacentre %q; there are %s", in.Datacentre, strings.Join(n.mem.Datacentres(), " "))
 	case n.pro.role != RoleMaster:
 		return ReasonNotMaster
-	case n.pastUpdates() || n.changing() && !in.Waived: // a majority alone might choose it
+	case n.pastUpdates() || !in.Waived && (n.changing() || n.inFlight(KindMembers)): // a majority alone might choose it
 		return ReasonChanging
 	default:
 		return ""
