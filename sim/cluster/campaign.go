@@ -69,7 +69,7 @@ func (l *Liveness) stalled() string {
 		}
 	}
 	for _, n := range l.W.Nodes {
-		if n.Gap == NoGap || n.LeftOut || !n.Up || n.Replica == nil || n.Machine.Applied() >= top {
+		if n.Gap == NoGap || n.LeftOut || !n.Up || n.Replica == nil || n.Machine.Applied() >= top || n.abandoned() {
 			continue
 		}
 		if s := n.Replica.Status(n.Clk.At(l.W.Now)); s.Waiting == "" {

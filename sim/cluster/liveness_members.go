@@ -62,11 +62,11 @@ func (l *Liveness) assist() {
 			voting = voting.With(n.Seat)
 		}
 	}
-	for _, n := range l.present() {
-		if w.Nemesis.Ordered == nil && n.Retired() {
+	for _, n := range w.Nodes {
+		if w.Nemesis.Ordered == nil && n.present() && n.Retired() {
 			w.ChangeMembers(n.Order(core.VerbPromote, nil))
 		}
-		if voting != 0 && !n.Ledger.Votes() && (w.Opts.Voters()|n.listed|n.Voters())&voting == 0 {
+		if voting != 0 && !n.LeftOut && !n.Ledger.Votes() && (w.Opts.Voters()|n.listed|n.Voters())&voting == 0 {
 			w.Restart(n)
 		}
 	}

@@ -48,14 +48,9 @@ func (o *Options) AddSpares(n int) {
 func bareMembers(o *Options, s *choice.Stream) {
 	o.calm(choice.Pick(s, FaultRestart, FaultPower, FaultPowerAll, FaultIsolate, FaultIsolateMaster, FaultPauseMaster, FaultMasterLink, FaultDropMaster))
 	o.Lease, o.Leases, o.Fault, o.Addresses = 200*time.Millisecond, 16, choice.Million, true
-	o.Faults |= choice.Pick(s, diskLosses, memberOrders, diskLosses|memberOrders)
-	if o.Faults&memberOrders != 0 {
-		o.Nodes = choice.Pick(s, 1, 2, 3, 3)
-		o.AddSpares(1 + s.Below(2))
-	}
-	if s.Below(3) == 0 {
-		o.Datacentres, o.Rule = choice.Pick(s, 2, 3), core.RuleLocality.String()
-	}
+	o.Faults |= choice.Pick(s, diskLosses, memberOrders, diskLosses|memberOrders, diskLosses|memberOrders, 1<<FaultRollback, 1<<FaultRollback|memberOrders)
+	o.bareCluster(s)
+	o.Orders, o.Astray = choice.Pick(s, 0, 0, 400_000), choice.Pick(s, 0, 0, 0, 200_000)
 	if s.Below(3) == 0 {
 		o.shortLog()
 	}
@@ -66,4 +61,19 @@ func bareMembers(o *Options, s *choice.Stream) {
 		o.Faults, o.Rot = o.Faults.With(FaultFlip), choice.Million
 	}
 	o.swarmDelta(s)
+}
+
+// bareCluster draws its nodes: with spare ones if an operator has a use for them, and often under the locality rule.
+func (o *Options) bareCluster(s *choice.Stream) {
+	spares := 0
+	if o.Faults&memberOrders != 0 {
+		o.Nodes, spares = choice.Pick(s, 1, 2, 3, 3, 3), 1+s.Below(2)
+	}
+	switch s.Below(3) {
+	case 0:
+		o.Datacentres, o.Rule, o.LoseSite = choice.Pick(s, 2, 3), core.RuleLocality.String(), 300_000
+	case 1:
+		o.swarmRoles(s)
+	}
+	o.AddSpares(spares)
 }
