@@ -35,8 +35,7 @@ type Status struct {
 	Members     core.Membership   // as far as this node knows what is chosen
 	Joining     map[string]string // on a master: what each node that is to get a vote waits for
 
-	// Counters since the start.
-	Elections, Batches, Syncs, Updates uint64
+	Counters
 	// ReplayFrom and ReplayThrough are what this start had to execute again.
 	ReplayFrom, ReplayThrough core.Instance
 	Checkpoint, Older         core.Instance // of the two checkpoints on disk
@@ -60,6 +59,9 @@ type Status struct {
 	Refused map[string]uint64
 }
 
+// Counters count since the start: elections won, batches and updates proposed, syncs of the log.
+type Counters struct{ Elections, Batches, Syncs, Updates uint64 }
+
 // VoterStatus is what a node knows of the vote of one of the voters.
 type VoterStatus struct {
 	Name string
@@ -82,8 +84,8 @@ func (r *Replica) Status(now core.Instant) Status {
 	s := Status{Name: r.cfg.nodeName(), Role: n.Role(), Takes: n.Waits(), Ballot: n.Ballot(), Promised: n.Promised(),
 		Commit: n.Commit(), Applied: r.applier.applied, Last: n.Last(), InFlight: n.InFlight(),
 		Queued: len(r.queue.requests), Patience: n.Patience(), Stays: n.Stays(), Incarnation: r.cfg.Core.Incarnation, Cluster: n.Cluster(), Voter: n.Voter(), Heard: n.Heard(), Vote: n.Vote(),
-		Elections: r.counts.elections, Batches: r.counts.batches, Syncs: r.counts.syncs, Updates: r.counts.updates,
-		Members: n.Membership(), Joining: n.Joining(), Waiting: r.waitingFor(), Refused: map[string]uint64{}}
+		Counters: Counters{Elections: r.counts.elections, Batches: r.counts.batches, Syncs: r.counts.syncs, Updates: r.counts.updates},
+		Members:  n.Membership(), Joining: n.Joining(), Waiting: r.waitingFor(), Refused: map[string]uint64{}}
 	r.stateStatus(now, &s)
 	if m := n.Master(); m != core.NoSeat {
 		s.Master = r.node.NameOf(m)
