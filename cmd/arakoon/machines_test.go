@@ -75,12 +75,15 @@ func (m *machines) give(file string, nodes ...int) {
 	}
 }
 
-// boot starts nodes with a file.
+// boot starts nodes with a file, and waits until they answer.
 func (m *machines) boot(file string, nodes ...int) {
 	m.give(file, nodes...)
 	for _, n := range nodes {
 		m.ok(machineOf(n), "mkdir -p /var/lib/arakoon")
 		m.start(machineOf(n), fmt.Sprint("arakoon server --node arakoon_", n))
+	}
+	for _, n := range nodes {
+		m.ok(machineOf(n), fmt.Sprintf("until arakoon ping arakoon_%d; do sleep 1; done", n))
 	}
 }
 

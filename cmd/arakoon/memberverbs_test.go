@@ -42,10 +42,10 @@ func (m *machines) write() (stop func() error) {
 func TestMember_AClientOutlivesAllMachines(t *testing.T) {
 	t.Parallel()
 	m := newMachines(t)
-	long := strings.NewReplacer("lease_period = 1", "lease_period = 2") // no master is lost on a busy machine
+	long := strings.NewReplacer("lease_period = 1", "lease_period = 5") // no master is lost on a busy machine
 	incarnation := m.found(long.Replace(fileOf("", 0, 1, 2)), 0, 1, 2)
-	stop := m.write()
 	m.boot(long.Replace(fileOf(incarnation, 0, 1, 2, 3, 4, 5)), 3, 4, 5)
+	stop := m.write()
 	for n := range 3 {
 		if n == 2 { // a file of which one node is left
 			assert.Regexp(t, `(?s)NOTE\narakoon_2 .*\narakoon_3 .*\narakoon_4 .*arakoon_0 is no member; .*arakoon_4 is missing`, m.ok("m10", "arakoon status"))
@@ -71,7 +71,7 @@ func TestMember_Refusals(t *testing.T) {
 	}
 	says(exitFailure, "member add arakoon_2", "arakoon_2 is of another cluster, .* Next: stop it, .*"+strings.TrimSpace(incarnation))
 	m.powerOff("m12")
-	says(exitFailure, "member add arakoon_3 --timeout 2s", "its file lets it found a second one. Next: put "+strings.TrimSpace(incarnation))
+	says(exitFailure, "member add arakoon_3", "its file lets it found a second one. Next: put "+strings.TrimSpace(incarnation))
 	says(exitFailure, "member add arakoon_1 arakoon_4 --timeout 2s", "arakoon_4 doesn't answer at 192.168.1.14:4000 .*refused.* Next: .*arakoon server --node arakoon_4")
 	says(exitUsage, "member add arakoon_9", "has no node arakoon_9: write its section")
 	says(exitUsage, "member add arakoon_1 arakoon_1", "named twice")

@@ -11,18 +11,15 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
 
-// startGrace is how long a node that was started a moment ago may take to answer.
-const startGrace = 3 * time.Second
-
-// checkNewcomer refuses a node that would never get its vote, before the log has heard of it.
+// checkNewcomer refuses a node that would never get its vote, before the log has heard of it. One
+// that was started a moment ago gets half of the patience to answer: it makes its files first.
 func (c *Changer) checkNewcomer(ctx context.Context, n *ini.Node) error {
-	for end := time.Now().Add(min(startGrace, c.Patience/2)); ; {
+	for end := time.Now().Add(c.Patience / 2); ; {
 		a := ask(ctx, c.File.ClusterID, n)
-		err := unfit(a, c.last.Cluster)
-		starting := a.err != nil && !errors.Is(a.err, ErrOldBuild) || a.err == nil && a.says.Cluster == ""
-		if err == nil || !starting || time.Now().After(end) || pause(ctx) != nil {
-			return err
+		if a.err == nil || errors.Is(a.err, ErrOldBuild) || time.Now().After(end) || pause(ctx) != nil {
+			return unfit(a, c.last.Cluster)
 		}
+		c.Progress(n.Name + ": no answer yet at " + where(n))
 	}
 }
 
