@@ -6,7 +6,7 @@
 //
 // Read imports.go first: it is the house in one table. bans.go says what keeps
 // the core deterministic, plain.go which words of ours have a better one, citations.go
-// what counts as a citation, limits.go and words.go the rest.
+// what counts as a citation, names.go what production code may be called, limits.go and words.go the rest.
 //
 // A line that has a good cause to break a rule says so, on it or above it:
 //

@@ -28,8 +28,12 @@ func main() {
 		s := largestShape(shapes, dir)
 		fmt.Printf("largest package of ./%s: %d files, %d in one dependency cycle, %d fields in one struct\n", dir, s.files, s.cycle, s.fields)
 	}
-	fmt.Printf("words=%d citations=%d others=%d\n", count(findings, "words"), count(findings, "citations"),
-		len(findings)-count(findings, "words")-count(findings, "citations"))
+	others := len(findings)
+	for _, rule := range []string{"ambiguous", "fields", "who", "uncommented", "words", "citations"} {
+		fmt.Printf("%s=%d ", rule, count(findings, rule))
+		others -= count(findings, rule)
+	}
+	fmt.Printf("others=%d\n", others)
 	if len(findings) > 0 {
 		os.Exit(1)
 	}

@@ -139,6 +139,7 @@ func checkTree(root string) ([]finding, map[string]shape, error) {
 		all = append(all, checkSource(s)...)
 	}
 	all = append(all, checkPackageComments(tree)...)
+	all = append(all, checkMeanings(tree)...)
 	shapes := shapesOf(tree)
 	all = append(all, checkStructure(shapes)...)
 	all = append(all, checkLimitRows(tree)...)
@@ -181,6 +182,7 @@ func checkSource(s *source) []finding {
 		return all
 	}
 	all = append(all, checkImports(s)...)
+	all = append(all, checkNames(s)...)
 	all = append(all, checkBans(s)...)
 	return append(all, checkLengths(s)...)
 }
