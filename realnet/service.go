@@ -38,7 +38,7 @@ type backend interface {
 // that writes the answers to updates.
 //
 // What Arakoon promises about one connection is kept with pipelining as well, by the
-// rules of replica.Pipeline: requests are answered in order, a read sees exactly the
+// rules of connorder.Pipeline: requests are answered in order, a read sees exactly the
 // updates before it, and behind an answer that closes the connection nothing is executed.
 type service struct {
 	backend   backend

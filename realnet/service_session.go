@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/openvstorage/arakoon-go/core/connorder"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -62,9 +63,9 @@ type session struct {
 	mu          sync.Mutex
 	cond        *sync.Cond // of the reader
 	readerWaits bool
-	listens     bool                    // the reader waits for the client's next bytes
-	line        replica.Pipeline[*call] // updates submitted and not yet answered; reads wait for all of them
-	queued      int                     // the same, and those being written
+	listens     bool                      // the reader waits for the client's next bytes
+	line        connorder.Pipeline[*call] // updates submitted and not yet answered; reads wait for all of them
+	queued      int                       // the same, and those being written
 	queuedBytes int
 	writing     bool
 	ending      bool // the last answer has been written

@@ -24,7 +24,7 @@ const (
 )
 
 // packages are those whose changes the simulator should notice.
-var packages = []string{"core", "core/frame", "core/replica", "core/tlog", "kvstore", "kvstore/command", "kvstore/tree"}
+var packages = []string{"core", "core/connorder", "core/frame", "core/replica", "core/tlog", "kvstore", "kvstore/command", "kvstore/tree"}
 
 // build writes the switches into a copy of the sources and builds the simulator of
 // it. What the compiler refuses is left out, and it is tried again.

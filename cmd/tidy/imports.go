@@ -22,6 +22,7 @@ var ownRules = []ownRule{
 	{"core", nil, "the protocol is a pure function: it knows nobody"},
 	{"core/disk", nil, "the border to storage is below everything that stores"},
 	{"core/disk/simdisk", []string{"core/disk"}, "the simulated disk obeys the same interface; production code never imports it"},
+	{"core/connorder", nil, "both hosts order the requests of a connection by the same rules, whatever a request is"},
 	{"core/frame", []string{"core"}, "the bytes of a connection carry envelopes; both hosts make and judge them by the same code"},
 	{"core/tlog", []string{"core", "core/disk"}, "the log writes the core's records on a disk"},
 	{"core/replica", []string{"core", "core/disk", "core/tlog"}, "the effect loop joins node, log and a state machine it knows by interface"},
@@ -36,7 +37,7 @@ var ownRules = []ownRule{
 	{"sim/oracle", []string{"core", "model", "kvstore", "kvstore/tree", "kvstore/command", "sim/choice", "sim/config"}, "what judges nodes never looks into one"},
 	{"sim/simnet", []string{"core", "core/frame", "sim/choice", "sim/config", "sim/oracle", "sim/trace"}, "the network asks the run that it is part of by an interface"},
 	{"sim/rules", []string{"core", "core/replica", "kvstore/tree", "sim/config", "sim/oracle"}, "values in, violation out: no rule looks into a node"},
-	{"sim/cluster", []string{"core", "core/disk", "core/disk/simdisk", "core/replica", "kvstore", "kvstore/command", "kvstore/tree", "model", "sim/choice", "sim/config", "sim/oracle", "sim/simnet", "sim/workload", "sim/trace", "sim/rules"}, "host 1 runs production code, never the other host; it knows neither who judges it nor who replays it"},
+	{"sim/cluster", []string{"core", "core/connorder", "core/disk", "core/disk/simdisk", "core/replica", "kvstore", "kvstore/command", "kvstore/tree", "model", "sim/choice", "sim/config", "sim/oracle", "sim/simnet", "sim/workload", "sim/trace", "sim/rules"}, "host 1 runs production code, never the other host; it knows neither who judges it nor who replays it"},
 	{"sim/spectrace", []string{"core", "sim/cluster", "sim/config"}, "an observer of a run, which decides nothing"},
 	{"sim/fault", []string{"core", "core/disk/simdisk", "sim/cluster", "sim/config", "sim/oracle", "sim/simnet", "sim/trace"}, "a fault strikes a cluster from outside"},
 	{"sim", []string{"core", "core/disk/simdisk", "core/replica", "core/tlog", "kvstore", "kvstore/command", "kvstore/tree", "sim/choice", "sim/cluster", "sim/config", "sim/oracle", "sim/simnet", "sim/workload", "sim/trace", "sim/fault", "sim/rules"}, "checks that look into a node stand above it"},
@@ -48,7 +49,7 @@ var ownRules = []ownRule{
 	{"realnet/wire", []string{"core", "kvstore/command"}, "frames carry messages and commands, they do not act on them"},
 	{"realnet/client", []string{"kvstore/command", "realnet/address", "realnet/wire"}, "a program that links the client links neither server nor store"},
 	{"realnet/ini", []string{"core", "realnet/address"}, "the configuration is read before anything starts; limits come from core"},
-	{"realnet", []string{"core", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/tree", "kvstore/command"}, "host 2 runs production code, never the other host; it makes the cache of the store's pages"},
+	{"realnet", []string{"core", "core/connorder", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/tree", "kvstore/command"}, "host 2 runs production code, never the other host; it makes the cache of the store's pages"},
 	{"cmd", []string{"core", "kvstore", "model", "sim", "realnet"}, "commands put everything together"},
 }
 

@@ -45,5 +45,4 @@
 // readers share), feed.go (catch-up of others by log), checkpoint.go, upkeep.go,
 // space.go (the node's own disk), export.go and install.go (catch-up by snapshot),
 // diverged.go, handover.go, stop.go and admin.go (operators' orders), status.go.
-// pipeline.go is for hosts: it keeps the order of the requests of one connection.
 package replica

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"github.com/openvstorage/arakoon-go/core/connorder"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/choice"
@@ -8,11 +9,11 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/trace"
 )
 
-// A session is the node's end of a pipe. It goes by replica.Pipeline, like the service of
+// A session is the node's end of a pipe. It goes by connorder.Pipeline, like the service of
 // production; reads that follow each other are served from one view, as there.
 type session struct {
 	came   []*Request // and not begun
-	line   replica.Pipeline[*Request]
+	line   connorder.Pipeline[*Request]
 	shown  oracle.Shown // by the answers that have left
 	closed bool
 	wake   *Request // comes when what waits may go on: a reader never runs within the owner's turn

@@ -1,4 +1,4 @@
-package replica
+package connorder
 
 import (
 	"slices"
