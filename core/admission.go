@@ -129,7 +129,7 @@ func (n *Node) onReportReply(from Seat, m *ReportReply) {
 // removed once, and ask only voters that are gone: so it hears of this epoch.
 func (n *Node) callJoining() {
 	if seat := n.SeatOf(n.mem.Joining); seat != NoSeat && !n.applies(seat) {
-		n.send(seat, &Probe{Life: n.cfg.Seed}) // the answer names its disk, for the next time
+		n.send(seat, &Probe{Life: n.cfg.ProcessID}) // the answer names its disk, for the next time
 		n.send(seat, &ReportReply{Commit: n.lrn.commit})
 	}
 }
@@ -180,14 +180,13 @@ func (n *Node) tickAdmissions() {
 		return
 	}
 	for _, name := range n.candidates() {
-		switch n.awaits(name) {
-		case "":
+		if n.awaits(name) == "" {
 			n.proposeMembers(n.admitting(name))
 			return
-		case awaitsDigest:
-			if n.freezeForDigest() {
-				return
-			}
+		}
+		digests := n.lrn.peers[n.SeatOf(name)].applicant.Marks
+		if n.notCaughtUp(name) == "" && !n.digestAgrees(digests) && n.freezeForDigest() {
+			return
 		}
 	}
 }
@@ -267,13 +266,10 @@ func (n *Node) Joining() map[string]string {
 	return waits
 }
 
-const (
-	awaitsDigest = "its digest is being compared"
-	awaitsEntry  = "its vote is being written to the log"
-)
+const awaitsEntry = "its vote is being written to the log"
 
-// awaits says why a candidate doesn't get its vote now; "" if it does.
-func (n *Node) awaits(name string) string {
+// notCaughtUp says why it is too early to compare a node's digest; "" if it isn't.
+func (n *Node) notCaughtUp(name string) string {
 	seat := n.SeatOf(name)
 	a, voter := &n.lrn.peers[seat].applicant, n.voter(seat)
 	switch {
@@ -289,8 +285,20 @@ func (n *Node) awaits(name string) string {
 		return fmt.Sprintf("it catches up, and has applied instance %d of %d", a.Applied, n.lrn.commit)
 	case a.Damaged:
 		return "its log is damaged: if that stays so, start it with empty directories"
+	default:
+		return ""
+	}
+}
+
+// awaits says why a node doesn't get its vote now; "" if it does.
+func (n *Node) awaits(name string) string {
+	seat := n.SeatOf(name)
+	a, voter := &n.lrn.peers[seat].applicant, n.voter(seat)
+	switch why := n.notCaughtUp(name); {
+	case why != "":
+		return why
 	case !n.digestAgrees(a.Marks):
-		return awaitsDigest
+		return "its digest is being compared"
 	case voter != nil && !n.lostFor(seat, 2*n.cfg.LeasePeriod):
 		return "the disk that has its vote must be silent for two lease periods"
 	}

@@ -32,7 +32,7 @@ func founded(t *testing.T, list string) *cluster {
 // boot starts a machine with an empty disk, and with a file of its own.
 func (c *cluster) boot(name, file string) *host {
 	k, seats := byte(len(c.hosts)), seatsOf(file)
-	h := &host{cfg: Config{ClusterID: "test", Seats: seats, LeasePeriod: testLease, Seed: uint64(k) + 7,
+	h := &host{cfg: Config{ClusterID: "test", Seats: seats, LeasePeriod: testLease, Seed: uint64(k) + 7, ProcessID: 1,
 		Self: Seat(slices.IndexFunc(seats, func(s SeatConfig) bool { return s.Name == name })), Incarnation: Incarnation{k + 1}, NewCluster: Incarnation{k + 100}}}
 	if seats[0].Datacentre != "" {
 		h.cfg.Rule = RuleLocality
@@ -69,7 +69,7 @@ func (c *cluster) image(h *host) (restore func()) {
 	durable, entries, disk := h.durable, maps.Clone(h.entries), h.cfg.Incarnation
 	return func() {
 		h.durable, h.entries, h.cfg.Incarnation = durable, maps.Clone(entries), disk
-		h.cfg.Seed += 100
+		h.cfg.ProcessID++
 		c.start(h)
 	}
 }

@@ -33,7 +33,7 @@ func (n *Node) remember(from Seat, b Ballot, through Instance) {
 func (n *Node) askWhatWasAcknowledged() {
 	for _, seat := range n.id.others {
 		if !n.id.answered.Has(seat) && !n.forgotten() {
-			n.send(seat, &Probe{Life: n.cfg.Seed})
+			n.send(seat, &Probe{Life: n.cfg.ProcessID})
 			n.id.probeAt = n.now.Add(n.cfg.LeasePeriod / 2)
 		}
 	}
@@ -43,7 +43,7 @@ func (n *Node) askWhatWasAcknowledged() {
 // anything else: the next start may find nobody who remembers. The image may be older than the
 // member id in question, which this node would else take a second time as it catches up.
 func (n *Node) onReminder(from Seat, m *Identity) {
-	if n.id.member != 0 && m.Life == n.cfg.Seed {
+	if n.id.member != 0 && m.Life == n.cfg.ProcessID {
 		n.id.answered = n.id.answered.With(from)
 	}
 	id := cmp.Or(m.AckedBy, n.id.member)

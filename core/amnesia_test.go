@@ -17,18 +17,18 @@ func TestAmnesia_AStartAsksUntilItIsAnswered(t *testing.T) {
 		s.now = max(s.now, n.id.probeAt)
 		for _, env := range s.step(Tick{}).Send {
 			if m, ok := env.Msg.(*Probe); ok {
-				require.Equal(t, n.cfg.Seed, m.Life)
+				require.Equal(t, n.cfg.ProcessID, m.Life)
 				seats = seats.With(env.To)
 			}
 		}
 		return seats
 	}
 	require.Equal(t, SeatSet(0b110), asked())
-	s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Life: n.cfg.Seed + 1})
+	s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Life: n.cfg.ProcessID + 1})
 	require.Equal(t, SeatSet(0b110), asked(), "an answer to an earlier process is none")
-	s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Life: n.cfg.Seed})
+	s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Life: n.cfg.ProcessID})
 	require.Equal(t, SeatSet(0b100), asked())
-	s.hear(2, &Identity{Genesis: s.g, Adopted: 0b111, Life: n.cfg.Seed})
+	s.hear(2, &Identity{Genesis: s.g, Adopted: 0b111, Life: n.cfg.ProcessID})
 	require.Zero(t, asked())
 	require.Equal(t, Never, n.id.probeAt)
 }
@@ -48,7 +48,7 @@ func TestAmnesia_WhoHasForgottenVotesForNothing(t *testing.T) {
 		{Acknowledged{Ballot{b2.Round, b2.Member + 1}, 2}, true},
 	} {
 		s := newSolo(t, held)
-		s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Life: s.n.cfg.Seed, Acked: c.acked})
+		s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Life: s.n.cfg.ProcessID, Acked: c.acked})
 		require.Equal(t, c.forgot, len(s.eff.Append) > 0, "%+v", c.acked)
 		if c.forgot {
 			require.Equal(t, []Record{{Kind: RecordForgotten, Instance: 2, Ballot: Ballot{Member: 1}}}, s.eff.Append)

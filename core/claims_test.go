@@ -22,7 +22,7 @@ type solo struct {
 
 func soloConfig() Config {
 	return Config{ClusterID: "test", Seats: []SeatConfig{{Name: "n0"}, {Name: "n1"}, {Name: "n2"}},
-		LeasePeriod: testLease, Incarnation: Incarnation{1}, Seed: 1}
+		LeasePeriod: testLease, Incarnation: Incarnation{1}, Seed: 1, ProcessID: 1}
 }
 
 func soloGenesis() *Genesis {

@@ -75,7 +75,7 @@ func newClusterOf(t *testing.T, rule Rule, seats []SeatConfig) *cluster {
 		cut: func(Seat, Seat, Message) bool { return false }, commits: func(*host, Instance, Value) {}}
 	for k := range seats {
 		h := &host{cfg: Config{ClusterID: "test", Seats: seats, Self: Seat(k), LeasePeriod: 2 * time.Second,
-			Alpha: DefaultAlpha, Seed: uint64(k) + 7, Rule: rule, Speaks: OldestVersion}}
+			Alpha: DefaultAlpha, Seed: uint64(k) + 7, ProcessID: 1, Rule: rule, Speaks: OldestVersion}}
 		h.cfg.Incarnation[0], h.cfg.NewCluster[0] = byte(k+1), byte(k+100)
 		c.hosts = append(c.hosts, h)
 		c.start(h)
@@ -275,8 +275,8 @@ func (c *cluster) sync1(h *host) {
 				require.NoError(c.t, err)
 				h.durable.Genesis = g
 			case RecordAdopted:
-				d := decoder{b: r.Bytes}
-				h.durable.Adopted = SeatSet(d.u64())
+				d := newDecoder(r.Bytes)
+				h.durable.Adopted = SeatSet(d.U64())
 			case RecordSetting:
 				h.durable.Setting = r.Bytes
 			case RecordForgotten:

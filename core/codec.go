@@ -50,13 +50,13 @@ func AppendEnvelope(dst []byte, e *Envelope) []byte {
 // of b, which must not change afterwards. It never panics and allocates no more
 // than a small multiple of len(b).
 func DecodeEnvelope(b []byte) (Envelope, error) {
-	d := decoder{b: b}
-	version := d.u8() - envelopeVersion
+	d := newDecoder(b)
+	version := d.U8() - envelopeVersion
 	if version < OldestVersion || version > Version {
 		return Envelope{}, fmt.Errorf("%w: version %d, this build speaks %d and %d", ErrEnvelope, version, OldestVersion, Version)
 	}
-	kind := MessageKind(d.u8())
-	e := Envelope{From: Seat(d.u8()), To: Seat(d.u8()),
+	kind := MessageKind(d.U8())
+	e := Envelope{From: Seat(d.U8()), To: Seat(d.U8()),
 		Cluster: d.incarnation(), FromInc: d.incarnation(), ToInc: d.incarnation()}
 	if version > OldestVersion {
 		e.Version = version
@@ -66,9 +66,9 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 	}
 	e.Msg = decodeMessage(&d, kind)
 	if m, ok := e.Msg.(*Identity); ok && version >= membersVersion {
-		m.AckedBy = MemberID(d.u32())
+		m.AckedBy = MemberID(d.U32())
 	}
-	if e.Msg == nil || d.failed || len(d.b) != 0 {
+	if e.Msg == nil || !d.Done() {
 		return Envelope{}, fmt.Errorf("%w: kind %d, %d bytes", ErrEnvelope, kind, len(b))
 	}
 	return e, nil
@@ -140,7 +140,7 @@ func appendMessage(dst []byte, msg Message) []byte {
 func decodeMessage(d *decoder, kind MessageKind) Message {
 	switch kind {
 	case KindProbe:
-		return &Probe{Life: d.u64()}
+		return &Probe{Life: d.U64()}
 	case KindIdentity:
 		return decodeIdentity(d)
 	case KindAsk:
@@ -154,7 +154,7 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 	case KindBehind:
 		return &Behind{B: d.ballot(), Commit: d.instance()}
 	case KindNack:
-		return &Nack{B: d.ballot(), Reason: Refusal(d.u8()), Promised: d.ballot(), Commit: d.instance()}
+		return &Nack{B: d.ballot(), Reason: Refusal(d.U8()), Promised: d.ballot(), Commit: d.instance()}
 	case KindAccept:
 		return decodeAccept(d)
 	case KindAccepted:
@@ -162,12 +162,12 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 	case KindChosen:
 		return &Chosen{B: d.ballot(), Commit: d.instance()}
 	case KindHeartbeat:
-		return &Heartbeat{B: d.ballot(), Round: d.u64(), Period: time.Duration(d.u64()),
+		return &Heartbeat{B: d.ballot(), Round: d.U64(), Period: time.Duration(d.U64()),
 			First: d.instance(), Commit: d.instance(), Last: d.instance(), Marks: d.reports()}
 	case KindHeartbeatReply:
-		return &HeartbeatReply{B: d.ballot(), Round: d.u64(), Granted: d.bool(),
+		return &HeartbeatReply{B: d.ballot(), Round: d.U64(), Granted: d.Bool(),
 			Promised: d.ballot(), Last: d.instance(), Commit: d.instance(),
-			Fit: d.bool(), Wants: d.bool(), Lags: d.bool(), Marks: d.marks()}
+			Fit: d.Bool(), Wants: d.Bool(), Lags: d.Bool(), Marks: d.marks()}
 	case KindFetch:
 		return &Fetch{From: d.instance(), Through: d.instance()}
 	case KindEntries:
@@ -177,8 +177,8 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 	case KindStandNow:
 		return &StandNow{B: d.ballot(), Commit: d.instance()}
 	case KindReport:
-		m := &Report{Applied: d.instance(), VoidID: MemberID(d.u32()), Damaged: d.bool(), MayLead: d.bool(), Address: d.string(), Marks: d.marks()}
-		d.failed = d.failed || len(m.Address) > MaxAddressBytes
+		m := &Report{Applied: d.instance(), VoidID: MemberID(d.U32()), Damaged: d.Bool(), MayLead: d.Bool(), Address: d.Text(), Marks: d.marks()}
+		d.Failed = d.Failed || len(m.Address) > MaxAddressBytes
 		return m
 	case KindReportReply:
 		return &ReportReply{Commit: d.instance(), Marks: d.marks()}
@@ -203,16 +203,16 @@ func appendIdentity(dst []byte, m *Identity) []byte {
 }
 
 func decodeIdentity(d *decoder) Message {
-	m := &Identity{Blank: d.bool(), Voters: d.u64(), Adopted: SeatSet(d.u64()), Life: d.u64(),
+	m := &Identity{Blank: d.Bool(), Voters: d.U64(), Adopted: SeatSet(d.U64()), Life: d.U64(),
 		Acked: Acknowledged{B: d.ballot(), Through: d.instance()}}
-	size := d.u32()
+	size := d.U32()
 	if size > MaxGenesisBytes {
-		d.failed = true
+		d.Failed = true
 	}
-	if b := d.take(int(size)); len(b) > 0 {
+	if b := d.Take(int(size)); len(b) > 0 {
 		g, err := DecodeGenesis(b)
 		if err != nil {
-			d.failed = true
+			d.Failed = true
 		}
 		m.Genesis = g
 	}
@@ -231,9 +231,9 @@ func appendPromise(dst []byte, m *Promise) []byte {
 
 func decodePromise(d *decoder) Message {
 	m := &Promise{B: d.ballot(), From: d.instance(), Commit: d.instance(), Entries: d.entries(maxPromiseEntries)}
-	n := d.u32()
-	if n > maxPromiseEntries || int(n)*20 > len(d.b) {
-		d.failed = true
+	n := d.U32()
+	if n > maxPromiseEntries || int(n)*20 > len(d.Rest) {
+		d.Failed = true
 		return m
 	}
 	for range n {
@@ -253,9 +253,9 @@ func appendAccept(dst []byte, m *Accept) []byte {
 
 func decodeAccept(d *decoder) Message {
 	m := &Accept{B: d.ballot(), First: d.instance(), Commit: d.instance(), From: d.instance()}
-	n := d.u32()
-	if n > maxAcceptValues || int(n)*4 > len(d.b) {
-		d.failed = true
+	n := d.U32()
+	if n > maxAcceptValues || int(n)*4 > len(d.Rest) {
+		d.Failed = true
 		return m
 	}
 	for range n {
@@ -274,9 +274,9 @@ func appendEntries(dst []byte, entries []Entry) []byte {
 }
 
 func (d *decoder) entries(limit uint32) []Entry {
-	n := d.u32()
-	if n > limit || int(n)*24 > len(d.b) {
-		d.failed = true
+	n := d.U32()
+	if n > limit || int(n)*24 > len(d.Rest) {
+		d.Failed = true
 		return nil
 	}
 	var entries []Entry
@@ -286,7 +286,7 @@ func (d *decoder) entries(limit uint32) []Entry {
 	return entries
 }
 
-func (d *decoder) instance() Instance { return Instance(d.u64()) }
+func (d *decoder) instance() Instance { return Instance(d.U64()) }
 
 func appendUint64(dst []byte, v uint64) []byte { return binary.LittleEndian.AppendUint64(dst, v) }
 

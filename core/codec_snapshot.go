@@ -31,21 +31,21 @@ func decodeSnapshot(d *decoder, kind MessageKind) Message {
 	case KindSnapshotOffer:
 		return &SnapshotOffer{Instance: d.instance(), Commit: d.instance()}
 	case KindSnapshotFetch:
-		return &SnapshotFetch{Instance: d.instance(), Begin: d.bool(), After: d.bounded(maxSnapshotKey)}
+		return &SnapshotFetch{Instance: d.instance(), Begin: d.Bool(), After: d.bounded(maxSnapshotKey)}
 	default:
-		return &SnapshotChunk{Instance: d.instance(), Gone: d.bool(), Begin: d.bool(), Done: d.bool(),
-			After: d.u32(), Manifest: d.bounded(maxManifest), Bytes: d.bounded(MaxSnapshotChunk)}
+		return &SnapshotChunk{Instance: d.instance(), Gone: d.Bool(), Begin: d.Bool(), Done: d.Bool(),
+			After: d.U32(), Manifest: d.bounded(maxManifest), Bytes: d.bounded(MaxSnapshotChunk)}
 	}
 }
 
 // bounded reads a length and as many bytes.
 func (d *decoder) bounded(limit int) []byte {
-	n := d.u32()
+	n := d.U32()
 	if n == 0 || int64(n) > int64(limit) {
-		d.failed = d.failed || n != 0
+		d.Failed = d.Failed || n != 0
 		return nil
 	}
-	return d.take(int(n))
+	return d.Take(int(n))
 }
 
 // maxMarks bounds the marks of one message.
@@ -73,15 +73,15 @@ func appendReports(dst []byte, marks []MarkReport) []byte {
 }
 
 func (d *decoder) mark() (m Mark) {
-	m.Instance, m.Kind = d.instance(), MarkKind(d.u8())
-	copy(m.Sum[:], d.take(len(m.Sum)))
+	m.Instance, m.Kind = d.instance(), MarkKind(d.U8())
+	copy(m.Sum[:], d.Take(len(m.Sum)))
 	return m
 }
 
 func (d *decoder) marks() []Mark {
-	n := int(d.u8())
+	n := int(d.U8())
 	if n > maxMarks {
-		d.failed = true
+		d.Failed = true
 		return nil
 	}
 	var marks []Mark
@@ -92,14 +92,14 @@ func (d *decoder) marks() []Mark {
 }
 
 func (d *decoder) reports() []MarkReport {
-	n := int(d.u8())
+	n := int(d.U8())
 	if n > maxMarks {
-		d.failed = true
+		d.Failed = true
 		return nil
 	}
 	var marks []MarkReport
 	for range n {
-		marks = append(marks, MarkReport{Mark: d.mark(), Agree: SeatSet(d.u64())})
+		marks = append(marks, MarkReport{Mark: d.mark(), Agree: SeatSet(d.U64())})
 	}
 	return marks
 }

@@ -37,7 +37,10 @@ type Config struct {
 	Alpha       uint32 // used only in a genesis that this node makes
 	Delta       uint32 // likewise; see Genesis
 	FlightBytes int    // of undecided values, unless there is one only; 0: MaxFlightBytes
-	Seed        uint64 // of the jitter, and the identity of this process: new at every start (amnesia.go)
+	Seed        uint64 // of the jitter; nothing rests on it
+	// ProcessID tells this process from earlier ones on the same disk: not 0, and new at every start.
+	// Else a late answer to an earlier process could hide that the disk was rolled back (amnesia.go).
+	ProcessID uint64
 	// BootstrapWithout names voters to go on without at first boot.
 	BootstrapWithout []string
 	// Rule is how updates are counted; only a genesis that this node makes takes it

@@ -137,7 +137,7 @@ func (c *cluster) say(env *Envelope) {
 func (c *cluster) tell(h *host, outcomes []Outcome) {
 	for _, o := range outcomes {
 		if c.talk != nil {
-			fmt.Fprintf(c.talk, "%9.3f n%d %-9v tells  %s\n", float64(c.now)/1e6, h.cfg.Self, h.node.Role(), cmp.Or(o.Reason, "done"))
+			fmt.Fprintf(c.talk, "%9.3f n%d %-9v tells  %s\n", float64(c.now)/1e6, h.cfg.Self, h.node.Role(), cmp.Or(o.Text, "done"))
 		}
 	}
 }

@@ -129,11 +129,45 @@ type Failure struct {
 	Reason FailureReason
 }
 
-// Outcome ends an administrative ticket: with a reason why not, or "" for done.
+// Outcome answers an operator's request. Programs go by Reason; Text is for people, and may change.
 type Outcome struct {
-	Ticket  Ticket
-	Reason  string
-	Pending bool // not refused: Reason says what it waits for, and the order is to be repeated
+	Ticket Ticket
+	Reason Reason
+	Text   string // "" if it is done
+}
+
+// Reason says why an operator's request is not done.
+type Reason uint8
+
+// The reasons.
+const (
+	ReasonNone      Reason = iota // it is done
+	ReasonPending                 // it is under way: repeat it
+	ReasonNotMaster               // nothing happened: ask another node
+	ReasonTryAgain                // it may or may not have happened, and can be repeated
+	ReasonOnlyVoter               // no other node could ever take over
+	ReasonRefused                 // for what the text says
+)
+
+// String returns the word that stands for the reason in every version.
+func (r Reason) String() string {
+	return [...]string{"none", "pending", "not-master", "try-again", "only-voter", "refused"}[r]
+}
+
+var (
+	done           = Outcome{}
+	notMaster      = Outcome{Reason: ReasonNotMaster, Text: "this node is not the master"}
+	onlyVoter      = Outcome{Reason: ReasonOnlyVoter, Text: "this node is the only voter"}
+	votersChanging = Outcome{Reason: ReasonTryAgain, Text: "the voters are changing at this moment: try again"}
+	steppedDown    = Outcome{Reason: ReasonTryAgain, Text: "the master stepped down before that was chosen: it may be or not; try again"}
+)
+
+// refusedFor is a refusal with a text; without one it is done.
+func refusedFor(text string) Outcome {
+	if text == "" {
+		return done
+	}
+	return Outcome{Reason: ReasonRefused, Text: text}
 }
 
 // FailureReason tells a client what it may conclude.

@@ -114,10 +114,10 @@ func EncodeGenesis(dst []byte, g *Genesis) []byte {
 
 // DecodeGenesis reads what EncodeGenesis wrote.
 func DecodeGenesis(b []byte) (*Genesis, error) {
-	d := decoder{b: b}
-	version, speaks := d.u8(), byte(0)
+	d := newDecoder(b)
+	version, speaks := d.U8(), byte(0)
 	if version > 2 {
-		speaks = d.u8()
+		speaks = d.U8()
 	}
 	switch {
 	case version > genesisVersion && speaks > Version:
@@ -125,23 +125,23 @@ func DecodeGenesis(b []byte) (*Genesis, error) {
 	case version == 0 || version > genesisVersion || version > 2 && speaks < 2:
 		return nil, fmt.Errorf("%w: version %d of a cluster of version %d", errGenesis, version, speaks)
 	}
-	g := &Genesis{Version: speaks, ClusterID: d.string(), Cluster: d.incarnation(), Alpha: d.u32()}
+	g := &Genesis{Version: speaks, ClusterID: d.Text(), Cluster: d.incarnation(), Alpha: d.U32()}
 	if version > 3 {
-		g.Delta = d.u32()
+		g.Delta = d.U32()
 	}
 	if version > 1 {
-		g.Rule = Rule(d.u8())
+		g.Rule = Rule(d.U8())
 	}
-	n := int(d.u8())
+	n := int(d.U8())
 	if n > MaxSeats {
 		return nil, fmt.Errorf("%w: %d voters", errGenesis, n)
 	}
 	for range n {
-		g.Voters = append(g.Voters, Voter{Name: d.string(), Seat: Seat(d.u8()),
-			Member: MemberID(d.u32()), Incarnation: d.incarnation(), Datacentre: d.string(),
-			Witness: version > 1 && d.bool()})
+		g.Voters = append(g.Voters, Voter{Name: d.Text(), Seat: Seat(d.U8()),
+			Member: MemberID(d.U32()), Incarnation: d.incarnation(), Datacentre: d.Text(),
+			Witness: version > 1 && d.Bool()})
 	}
-	if d.failed || len(d.b) != 0 {
+	if !d.Done() {
 		return nil, fmt.Errorf("%w: %d bytes", errGenesis, len(b))
 	}
 	return g, g.validate()

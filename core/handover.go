@@ -44,36 +44,35 @@ func (n *Node) heirHolds(seat Seat, through Instance) {
 
 // onHandOver gives mastership to another node, or says why not.
 func (n *Node) onHandOver(in HandOver) {
-	reason := n.cannotHandOver(in.To)
-	if reason != "" {
-		n.outcome(in.Ticket, reason)
+	if o := n.cannotHandOver(in.To); o != done {
+		n.outcome(in.Ticket, o)
 		return
 	}
 	n.beginHandOver(in.To, in.Ticket)
 }
 
-// cannotHandOver says why mastership can't go to that seat (NoSeat: to any) now.
-func (n *Node) cannotHandOver(to Seat) string {
+// cannotHandOver says why mastership can't go to that seat (NoSeat: to any) now; done if it can.
+func (n *Node) cannotHandOver(to Seat) Outcome {
 	switch {
 	case n.pro.role != RoleMaster:
-		return ReasonNotMaster
+		return notMaster
 	case n.pro.hand.on:
-		return "a hand-over is under way already"
+		return refusedFor("a hand-over is under way already")
 	case to != NoSeat:
-		return n.unfit(to)
+		return refusedFor(n.unfit(to))
 	}
 	reasons := ""
 	for _, seat := range n.id.others {
 		why := n.unfit(seat)
 		if why == "" {
-			return ""
+			return done
 		}
 		reasons += "; " + why
 	}
 	if reasons == "" {
-		return ReasonOnlyVoter
+		return onlyVoter
 	}
-	return "nobody can take over: " + reasons[2:]
+	return refusedFor("nobody can take over: " + reasons[2:])
 }
 
 // unfit says why a seat can't take over now; "" if it can. A master that hears
@@ -140,7 +139,7 @@ func (n *Node) endHandOver(reason string) {
 // handOverEnded tells whoever asked; nobody did if a preferred node wished it.
 func (n *Node) handOverEnded(t Ticket, reason string) {
 	if t != 0 {
-		n.outcome(t, reason)
+		n.outcome(t, refusedFor(reason))
 	}
 }
 

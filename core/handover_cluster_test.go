@@ -25,7 +25,7 @@ func (c *cluster) handOver(to Seat) *host {
 	old := c.master()
 	c.step(old, HandOver{To: to, Ticket: 9})
 	c.until("another one serves", old.cfg.LeasePeriod/2, func() bool { return c.master() != nil && c.master() != old })
-	require.Equal(c.t, []Outcome{{Ticket: 9, Reason: ""}}, old.ended)
+	require.Equal(c.t, []Outcome{{Ticket: 9}}, old.ended)
 	old.ended = nil
 	return c.master()
 }
@@ -218,7 +218,7 @@ func TestForced_OnlyThatNodeStands(t *testing.T) {
 	c.change(func(cfg *Config) { cfg.Masters = 0b100 })
 	require.Equal(t, Seat(2), c.elect().cfg.Self)
 	c.step(c.master(), HandOver{To: NoSeat, Ticket: 9})
-	require.Contains(t, c.hosts[2].ended[0].Reason, "does not let n0 be master")
+	require.Contains(t, c.hosts[2].ended[0].Text, "does not let n0 be master")
 	c.step(c.hosts[2], DropMaster{})
 	c.elect() // nobody else will: it needn't keep away
 	c.crash(2)
@@ -311,7 +311,7 @@ func playHandOvers(t *testing.T, seed uint64) (over int) {
 	}
 	for _, h := range c.hosts {
 		for _, o := range h.ended {
-			if o.Reason == "" {
+			if o.Text == "" {
 				over++
 			}
 		}

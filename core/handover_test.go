@@ -31,7 +31,7 @@ func (s *solo) renew() {
 
 func (s *solo) outcome() string {
 	require.Len(s.t, s.eff.Outcomes, 1)
-	return s.eff.Outcomes[0].Reason
+	return s.eff.Outcomes[0].Text
 }
 
 func TestHandOver_WaitsForEverythingInFlightThenLetsGoInOneStep(t *testing.T) {
@@ -150,7 +150,7 @@ func TestHandOver_RefusedWithTheReason(t *testing.T) {
 			s := c.s()
 			role := s.n.Role()
 			s.step(HandOver{To: c.to, Ticket: 7})
-			require.Equal(t, Outcome{Ticket: 7, Reason: c.reason}, s.eff.Outcomes[0])
+			require.Equal(t, c.reason, s.outcome())
 			require.Equal(t, role, s.n.Role())
 			require.Nil(t, sent[*Release](s.eff.Send))
 		})

@@ -158,7 +158,7 @@ func (n *Node) tickIdentity() {
 func (n *Node) probeAll() {
 	for seat := range Seat(len(n.cfg.Seats)) {
 		if seat != n.cfg.Self && (!n.cfg.Seats[seat].Learner || n.id.voters.Has(seat)) {
-			n.send(seat, &Probe{Life: n.cfg.Seed})
+			n.send(seat, &Probe{Life: n.cfg.ProcessID})
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -25,14 +24,6 @@ type awaited struct {
 	at     Instance
 	ticket Ticket
 }
-
-// What an operator's command hears when it should try again, here or elsewhere.
-const (
-	ReasonNotMaster = "this node is not the master"
-	ReasonOnlyVoter = "this node is the only voter" // trying again is of no use
-	ReasonChanging  = "the voters are changing at this moment: try again"
-	ReasonUnsettled = "the master stepped down before that was chosen: it may be or not; try again"
-)
 
 // maxWaivers is how many waivers may wait to be chosen above the window: with a
 // site lost, nothing below them can be chosen before they count.
@@ -164,20 +155,20 @@ func (n *Node) restoreSetting(setting []byte) error {
 // record, also one that waits for its barrier, which can't be chosen while the
 // site is lost.
 func (n *Node) onWaive(in Waive) {
-	if reason := n.waiveRefused(in); reason != "" {
-		n.outcome(in.Ticket, reason)
+	if o := n.waiveRefused(in); o != done {
+		n.outcome(in.Ticket, o)
 		return
 	}
 	s, at := n.newestSetting()
 	if s.Has(in.Datacentre) != in.Waived || slices.Contains(s.Provisional, in.Datacentre) {
 		if !n.roomForWaiver() {
-			n.outcome(in.Ticket, "too many waivers wait to be chosen")
+			n.outcome(in.Ticket, refused("too many waivers wait to be chosen"))
 			return
 		}
 		at = n.proposeWaiver(Waiver{Datacentre: in.Datacentre, Waived: in.Waived})
 	}
 	if at <= n.lrn.commit {
-		n.outcome(in.Ticket, "")
+		n.outcome(in.Ticket, done)
 		return
 	}
 	n.loc.waiting = append(n.loc.waiting, awaited{at, in.Ticket})
@@ -188,26 +179,27 @@ func (n *Node) roomForWaiver() bool {
 	return n.nextInstance()+Instance(len(n.pro.again)) <= n.proposable()
 }
 
-func (n *Node) outcome(t Ticket, reason string) {
-	n.eff.Outcomes = append(n.eff.Outcomes, Outcome{Ticket: t, Reason: reason})
+func (n *Node) outcome(t Ticket, o Outcome) {
+	o.Ticket = t
+	n.eff.Outcomes = append(n.eff.Outcomes, o)
 }
 
-// waiveRefused says why an operator's order can't be taken here; "" if it can.
-func (n *Node) waiveRefused(in Waive) string {
+// waiveRefused says why an operator's order can't be taken here; done if it can.
+func (n *Node) waiveRefused(in Waive) Outcome {
 	g := n.id.genesis
 	switch {
 	case g == nil:
-		return ReasonNotMaster
+		return notMaster
 	case g.Rule != RuleLocality:
-		return "this cluster counts by majority: there is nothing to waive"
+		return refused("this cluster counts by majority: there is nothing to waive")
 	case !slices.Contains(n.mem.Datacentres(), in.Datacentre):
-		return fmt.Sprintf("no voter is in datacentre %q; there are %s", in.Datacentre, strings.Join(n.mem.Datacentres(), " "))
+		return refused("no voter is in datacentre %q; there are %s", in.Datacentre, strings.Join(n.mem.Datacentres(), " "))
 	case n.pro.role != RoleMaster:
-		return ReasonNotMaster
+		return notMaster
 	case n.pastUpdates() || !in.Waived && (n.changing() || n.inFlight(KindMembers)): // a majority alone might choose it
-		return ReasonChanging
+		return votersChanging
 	default:
-		return ""
+		return done
 	}
 }
 
@@ -277,7 +269,7 @@ func (n *Node) settled() {
 		if w.at > n.lrn.commit {
 			return false
 		}
-		n.outcome(w.ticket, "")
+		n.outcome(w.ticket, done)
 		return true
 	})
 }
@@ -285,7 +277,7 @@ func (n *Node) settled() {
 // unsettled ends the tickets that waited in a ballot which this master leaves.
 func (n *Node) unsettled() {
 	for _, w := range n.loc.waiting {
-		n.outcome(w.ticket, ReasonUnsettled)
+		n.outcome(w.ticket, steppedDown)
 	}
 	n.loc.last, n.loc.waiting = 0, nil
 }

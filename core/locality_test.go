@@ -73,7 +73,7 @@ func TestWaive_CountsForWhatWaitsBeforeIt(t *testing.T) {
 	require.Zero(t, s.n.Commit(), "one durable copy is no record")
 	s.synced()
 	require.Equal(t, Instance(2), s.n.Commit())
-	require.Equal(t, []Outcome{{Ticket: 7, Reason: ""}}, s.eff.Outcomes)
+	require.Equal(t, []Outcome{{Ticket: 7}}, s.eff.Outcomes)
 	require.Contains(t, s.eff.Append, Record{Kind: RecordSetting, Bytes: EncodeSetting(nil, waivedB(2))})
 	require.Equal(t, waivedB(2), s.n.Setting())
 }
@@ -92,9 +92,9 @@ func TestWaive_IsSaidOnce(t *testing.T) {
 	require.Nil(t, sent[*Accept](s.eff.Send), "it is on its way")
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 2})
 	s.synced()
-	require.Equal(t, []Outcome{{Ticket: 7, Reason: ""}, {Ticket: 8, Reason: ""}}, s.eff.Outcomes)
+	require.Equal(t, []Outcome{{Ticket: 7}, {Ticket: 8}}, s.eff.Outcomes)
 	s.step(Waive{Datacentre: "b", Waived: true, Ticket: 9})
-	require.Equal(t, []Outcome{{Ticket: 9, Reason: ""}}, s.eff.Outcomes, "nothing to do is done")
+	require.Equal(t, []Outcome{{Ticket: 9}}, s.eff.Outcomes, "nothing to do is done")
 	require.Empty(t, s.eff.Append)
 }
 
@@ -155,7 +155,7 @@ func TestRestore_TheSiteIsAskedForFromItsOwnEntryOn(t *testing.T) {
 	require.Equal(t, Instance(11), s.n.Commit(), "what was proposed before it needs no vote of b")
 	require.Empty(t, s.eff.Outcomes)
 	s.hear(2, &Accepted{B: b, Through: 12, Commit: 9})
-	require.Equal(t, []Outcome{{Ticket: 7, Reason: ""}}, s.eff.Outcomes, "done says: b holds everything up to here")
+	require.Equal(t, []Outcome{{Ticket: 7}}, s.eff.Outcomes, "done says: b holds everything up to here")
 	require.Equal(t, Setting{At: 12}, s.n.Setting())
 	s.step(Propose{Ticket: 2, Value: val("after")})
 	s.hear(1, &Accepted{B: b, Through: 13, Commit: 12})
@@ -193,7 +193,7 @@ func TestWaive_FitsBehindAFullWindow(t *testing.T) {
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 2*DefaultAlpha + 1})
 	require.Equal(t, Instance(2*DefaultAlpha+1), s.n.Commit())
-	require.Equal(t, []Outcome{{Ticket: 7, Reason: ""}}, s.eff.Outcomes)
+	require.Equal(t, []Outcome{{Ticket: 7}}, s.eff.Outcomes)
 	require.Equal(t, Instance(2*DefaultAlpha+2), s.n.pro.barrier)
 	require.Equal(t, BarrierValue(s.n.Ballot()), s.n.acc.at(s.n.pro.barrier).value)
 
@@ -222,7 +222,7 @@ func TestWaive_WhatWaitsIsBounded(t *testing.T) {
 	for k := range 3 * maxWaivers {
 		s.step(Waive{Datacentre: "b", Waived: k%2 == 0, Ticket: 1})
 		if len(s.eff.Outcomes) > 0 {
-			require.Contains(t, s.eff.Outcomes[0].Reason, "too many")
+			require.Contains(t, s.eff.Outcomes[0].Text, "too many")
 		}
 	}
 	require.LessOrEqual(t, s.n.InFlight(), 2*DefaultAlpha+maxWaivers)
@@ -230,15 +230,15 @@ func TestWaive_WhatWaitsIsBounded(t *testing.T) {
 
 func TestWaive_RefusedWithTheReason(t *testing.T) {
 	ask := func(s *solo, dc string) string {
-		return s.step(Waive{Datacentre: dc, Waived: true, Ticket: 7}).Outcomes[0].Reason
+		return s.step(Waive{Datacentre: dc, Waived: true, Ticket: 7}).Outcomes[0].Text
 	}
-	require.Equal(t, ReasonNotMaster, ask(newSoloOf(t, twoSites(), Restored{}), "b"))
+	require.Equal(t, notMaster.Text, ask(newSoloOf(t, twoSites(), Restored{}), "b"))
 	require.Equal(t, `no voter is in datacentre "c"; there are a b`, ask(leadAlone(t, Restored{}), "c"))
 	require.Contains(t, ask(newSolo(t, Restored{}).lead(), "b"), "counts by majority")
 	s := leadAlone(t, Restored{})
 	s.step(Waive{Datacentre: "b", Waived: true, Ticket: 7})
 	s.step(DropMaster{})
-	require.Contains(t, s.eff.Outcomes, Outcome{Ticket: 7, Reason: ReasonUnsettled})
+	require.Contains(t, s.eff.Outcomes, Outcome{Ticket: 7, Reason: ReasonTryAgain, Text: steppedDown.Text})
 	s.lead().step(DropMaster{})
 	require.Empty(t, s.eff.Outcomes, "it is told once")
 }
@@ -426,7 +426,7 @@ func TestWaive_SucceedsThoughMastersComeAndGo(t *testing.T) {
 		done := func() bool {
 			for _, h := range c.hosts {
 				for _, o := range h.ended {
-					if o.Reason == "" {
+					if o.Text == "" {
 						return true
 					}
 				}
@@ -478,7 +478,7 @@ func TestConversation_ALostSite(t *testing.T) {
 	c.run(500 * time.Millisecond)
 	c.step(m, Waive{Datacentre: "b", Ticket: 6})
 	c.run(20 * time.Millisecond)
-	require.Equal(t, []Outcome{{Ticket: 5, Reason: ""}, {Ticket: 6, Reason: ""}}, m.ended)
+	require.Equal(t, []Outcome{{Ticket: 5}, {Ticket: 6}}, m.ended)
 	require.Equal(t, at+4, c.hosts[2].applied)
 	golden(t, "a-lost-site", out.String())
 }

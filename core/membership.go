@@ -193,10 +193,10 @@ func MembersValue(base Instance, m Membership) Value {
 
 // Members reads what MembersValue wrote. Every other value gives an error.
 func (v Value) Members() (base Instance, m Membership, err error) {
-	d := decoder{b: v}
-	kind := d.u8()
+	d := newDecoder(v)
+	kind := d.U8()
 	base, m = d.instance(), d.membership()
-	if kind != KindMembers || d.failed || len(d.b) != 0 {
+	if kind != KindMembers || !d.Done() {
 		return 0, Membership{}, fmt.Errorf("%w: no membership in %d bytes of kind %d", errValue, len(v), kind)
 	}
 	return base, m, nil
@@ -235,24 +235,24 @@ func (m Membership) encodedBytes() int { return len(appendMembership(nil, &m)) }
 
 func (d *decoder) membership() Membership {
 	m := Membership{Cluster: d.incarnation(), At: d.instance(), Epoch: d.instance(), Voters: d.members(), Learners: d.members(),
-		Joining: d.string(), Replaces: d.string(), Change: Change{From: d.instance(), Out: d.string(), In: d.member()}, LastID: MemberID(d.u32())}
-	for left := d.u8(); left > 0 && !d.failed; left-- {
+		Joining: d.Text(), Replaces: d.Text(), Change: Change{From: d.instance(), Out: d.Text(), In: d.member()}, LastID: MemberID(d.U32())}
+	for left := d.U8(); left > 0 && !d.Failed; left-- {
 		m.Retired = append(m.Retired, d.incarnation())
 	}
 	ordered := m.At != 0 && (m.Change.From == 0 || m.Epoch <= m.At && m.At < m.Change.From) // once its change is in force, Epoch is above At
-	d.failed = d.failed || !ordered || !m.wellFormed() || !m.after(m.Change).wellFormed() || m.encodedBytes() > MaxMembershipBytes
+	d.Failed = d.Failed || !ordered || !m.wellFormed() || !m.after(m.Change).wellFormed() || m.encodedBytes() > MaxMembershipBytes
 	return m
 }
 
 func (d *decoder) members() (members []Member) {
-	for left := d.u8(); left > 0 && !d.failed; left-- {
+	for left := d.U8(); left > 0 && !d.Failed; left-- {
 		members = append(members, d.member())
 	}
 	return members
 }
 
 func (d *decoder) member() Member {
-	return Member{Name: d.string(), ID: MemberID(d.u32()), Incarnation: d.incarnation(), Datacentre: d.string(), Witness: d.bool(), Address: d.string()}
+	return Member{Name: d.Text(), ID: MemberID(d.U32()), Incarnation: d.incarnation(), Datacentre: d.Text(), Witness: d.Bool(), Address: d.Text()}
 }
 
 // wellFormed reports whether a node can act on m: it has voters, and no name twice.

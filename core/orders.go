@@ -8,7 +8,7 @@ import (
 )
 
 // Order is what an operator wants of the membership. It outlasts the master that takes it, so it
-// is answered at once, and repeated to whichever node leads for as long as the Outcome is Pending.
+// is answered at once, and repeated to whichever node leads for as long as its Outcome has ReasonPending.
 // Done means that the new voters have chosen an entry: a node that left may be switched off.
 type Order struct {
 	Verb Verb
@@ -44,30 +44,28 @@ var reasonTooLong = fmt.Sprintf("a cluster has at most %d members, whose names a
 	MaxMembers, maxOrderedBytes)
 
 func refused(format string, args ...any) Outcome {
-	return Outcome{Reason: fmt.Sprintf(format, args...)}
+	return refusedFor(fmt.Sprintf(format, args...))
 }
 
-func pending(reason string) Outcome { return Outcome{Reason: reason, Pending: true} }
+func pending(reason string) Outcome { return Outcome{Reason: ReasonPending, Text: reason} }
 
-func (n *Node) onChangeMembers(in ChangeMembers) {
-	o := n.obey(in.Order)
-	o.Ticket = in.Ticket
-	n.eff.Outcomes = append(n.eff.Outcomes, o)
-}
+func (n *Node) onChangeMembers(in ChangeMembers) { n.outcome(in.Ticket, n.obey(in.Order)) }
 
 // obey takes the next step towards an order. Only a master that serves answers for the membership:
 // it has the newest, and its barrier is an entry that these voters have chosen.
 func (n *Node) obey(o Order) Outcome {
 	switch awaited := n.Awaited(); {
 	case n.pro.role != RoleMaster:
-		return Outcome{Reason: ReasonNotMaster}
+		return notMaster
 	case !n.membersMayChange():
-		return Outcome{Reason: n.reasonOldVersion()}
+		return refusedFor(n.reasonOldVersion())
 	case !o.Node.wellFormed() || o.Verb < VerbAdd || o.Verb > VerbRemove || len(o.Old) > MaxNameBytes:
 		return refused("an order needs a verb and a name of at most %d bytes; an address has at most %d, a datacentre %d: see arakoon member --help",
 			MaxNameBytes, MaxAddressBytes, MaxDatacentreBytes)
+	case len(awaited) > 0 && o.Repeated:
+		return pending(reasonAwaited(awaited[0]))
 	case len(awaited) > 0:
-		return Outcome{Pending: o.Repeated, Reason: reasonAwaited(awaited[0])}
+		return refusedFor(reasonAwaited(awaited[0]))
 	case n.changing() || n.inFlight(KindMembers):
 		return pending("a change is being written to the log")
 	case n.now >= n.LeaseEnd():
@@ -99,7 +97,7 @@ func (n *Node) remove(o Order) Outcome {
 	m, name := n.mem.Membership, o.Node.Name
 	switch {
 	case m.Find(name) == nil && o.Repeated:
-		return Outcome{}
+		return done
 	case m.Find(name) == nil:
 		return refused("%s is no member: arakoon member ls lists them", name)
 	case m.Voter(name) == nil:
@@ -126,7 +124,7 @@ func (n *Node) addVoter(o Order) Outcome {
 	case !answers:
 		return pending(name + " is a voter now, and has not answered yet")
 	default:
-		return Outcome{}
+		return done
 	}
 }
 
@@ -138,7 +136,7 @@ func (n *Node) addLearner(o Order) Outcome {
 	}
 	switch known := m.Find(name) != nil; {
 	case o.Verb == VerbAddLearner && known && o.Repeated:
-		return Outcome{}
+		return done
 	case o.Verb == VerbAddLearner && known:
 		return refused("%s is a learner already: arakoon member promote %[1]s gives it a vote", name)
 	case m.Joining == name && m.Replaces == o.Old:
@@ -153,7 +151,7 @@ func (n *Node) addLearner(o Order) Outcome {
 		m.Learners = withMember(m.Learners, Member{Name: name, Datacentre: o.Node.Datacentre, Witness: o.Node.Witness, Address: o.Node.Address})
 	}
 	if reason := m.noRoomFor(*m.Find(name), o.Old); reason != "" {
-		return Outcome{Reason: reason}
+		return refusedFor(reason)
 	}
 	if o.Verb == VerbAddLearner {
 		return n.write(m)
@@ -182,7 +180,7 @@ func (n *Node) progress(name string) Outcome {
 // write proposes a membership, if there is room now.
 func (n *Node) write(m Membership) Outcome {
 	if m.encodedBytes() > MaxMembershipBytes {
-		return Outcome{Reason: reasonTooLong}
+		return refusedFor(reasonTooLong)
 	}
 	if n.mayProposeMembers() {
 		n.proposeMembers(m)
@@ -194,7 +192,7 @@ func (n *Node) write(m Membership) Outcome {
 // within half a lease period from now.
 func (n *Node) writeIfViable(o Order, m Membership, c Change) Outcome {
 	if reason := n.unviable(c, n.id.voters); reason != "" {
-		return Outcome{Reason: reason}
+		return refusedFor(reason)
 	}
 	p := &n.pro.admit.poll
 	if !o.Repeated || p.since == 0 || n.now > p.since.Add(2*n.cfg.LeasePeriod) {
@@ -206,7 +204,7 @@ func (n *Node) writeIfViable(o Order, m Membership, c Change) Outcome {
 	case n.now < p.since.Add(n.cfg.LeasePeriod/2):
 		return pending("the master asks which voters are up")
 	default:
-		return Outcome{Reason: reason}
+		return refusedFor(reason)
 	}
 }
 

@@ -16,14 +16,14 @@ func orderOf(verb Verb, node, old string) Order {
 
 // order repeats an order to whichever node leads until it ends, or stop says so, or time is up.
 func (c *cluster) order(o Order, stop func() bool) (last Outcome) {
-	last.Pending = true
+	last.Reason = ReasonPending
 	for end := c.now.Add(5 * testLease); c.now < end && (stop == nil || !stop()); c.run(time.Millisecond) {
 		for _, h := range c.hosts {
 			if h.down || h.node.Role() != RoleMaster {
 				continue
 			}
 			c.step(h, ChangeMembers{Order: o})
-			if last, o.Repeated = h.ended[len(h.ended)-1], true; !last.Pending {
+			if last, o.Repeated = h.ended[len(h.ended)-1], true; last.Reason != ReasonPending {
 				return last
 			}
 		}
@@ -39,9 +39,9 @@ func (c *cluster) must(verb Verb, node, old string) {
 func (c *cluster) refuses(o Order, cause string) {
 	c.t.Helper()
 	out := c.order(o, nil)
-	require.False(c.t, out.Pending, out.Reason)
-	require.Contains(c.t, out.Reason, cause)
-	require.Contains(c.t, out.Reason, "arakoon ", "the next command")
+	require.Equal(c.t, ReasonRefused, out.Reason, out.Text)
+	require.Contains(c.t, out.Text, cause)
+	require.Contains(c.t, out.Text, "arakoon ", "the next command")
 }
 
 // No two files list the same nodes, so no two tables of seats are alike.
@@ -120,7 +120,7 @@ func TestOrders_RefusedForWhatTheySay(t *testing.T) {
 	c.refuses(Order{Verb: VerbAdd, Node: Member{Name: "b", Address: "at a"}}, "has the address of a")
 	c.refuses(Order{Verb: VerbReplace, Node: Member{Name: "b", Witness: true}, Old: "a"}, "may lead")
 
-	require.Contains(t, c.order(orderOf(VerbAdd, "b", ""), nil).Reason, "not heard of")
+	require.Contains(t, c.order(orderOf(VerbAdd, "b", ""), nil).Text, "not heard of")
 	c.refuses(orderOf(VerbAddLearner, "b", ""), "a learner already")
 	c.refuses(orderOf(VerbAdd, "c", ""), "one change at a time")
 	c.refuses(orderOf(VerbRemove, "a", ""), "one change at a time")

@@ -91,7 +91,7 @@ func (n *Node) considerWish(from Seat) {
 	if n.cfg.Preferred.Has(n.cfg.Self) || !n.cfg.Preferred.Has(from) {
 		return
 	}
-	if n.now >= n.pro.hand.notBefore && n.cannotHandOver(from) == "" {
+	if n.now >= n.pro.hand.notBefore && n.cannotHandOver(from) == done {
 		n.beginHandOver(from, 0)
 		n.pro.hand.wish = true
 	}

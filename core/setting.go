@@ -213,11 +213,11 @@ func DecodeSetting(b []byte) (Setting, error) {
 	if len(b) == 0 {
 		return Setting{}, nil
 	}
-	d := decoder{b: b}
+	d := newDecoder(b)
 	var s Setting
-	version := d.u8()
+	version := d.U8()
 	if version > 1 {
-		s.Version, s.Since = d.u8(), d.instance()
+		s.Version, s.Since = d.U8(), d.instance()
 	}
 	switch {
 	case version > settingVersion && s.Version > Version:
@@ -226,16 +226,16 @@ func DecodeSetting(b []byte) (Setting, error) {
 		return Setting{}, fmt.Errorf("core: setting of version %d in a cluster of version %d", version, s.Version)
 	}
 	s.At = d.instance()
-	for range d.u8() {
-		dc := d.string()
-		if s.Waived = append(s.Waived, dc); version > 2 && d.bool() {
+	for range d.U8() {
+		dc := d.Text()
+		if s.Waived = append(s.Waived, dc); version > 2 && d.Bool() {
 			s.Provisional = append(s.Provisional, dc)
 		}
 	}
-	if version > 2 && d.bool() {
+	if version > 2 && d.Bool() {
 		s.Members = d.membership()
 	}
-	if d.failed || len(d.b) != 0 || version != s.encoding() || s.Members.At > s.At ||
+	if !d.Done() || version != s.encoding() || s.Members.At > s.At ||
 		s.At == 0 || s.Since > s.At || s.Version != 0 && s.Since == 0 || !strictlyAscending(s.Waived) {
 		return Setting{}, fmt.Errorf("core: malformed locality setting of %d bytes", len(b))
 	}
@@ -291,13 +291,13 @@ func (v Value) Waiver() (Waiver, error) {
 	if v.Kind() != KindLocality {
 		return Waiver{}, fmt.Errorf("core: a value of kind %d is no waiver", v.Kind())
 	}
-	d := decoder{b: v[1:]}
-	if version := d.u8(); version != waiverVersion {
+	d := newDecoder(v[1:])
+	if version := d.U8(); version != waiverVersion {
 		return Waiver{}, fmt.Errorf("core: waiver of version %d, this node knows %d", version, waiverVersion)
 	}
-	flags := d.u8()
-	w := Waiver{Datacentre: d.string(), Waived: flags&1 != 0, Provisional: flags&2 != 0}
-	if d.failed || len(d.b) != 0 || flags > 3 || w.Datacentre == "" {
+	flags := d.U8()
+	w := Waiver{Datacentre: d.Text(), Waived: flags&1 != 0, Provisional: flags&2 != 0}
+	if !d.Done() || flags > 3 || w.Datacentre == "" {
 		return Waiver{}, fmt.Errorf("core: malformed waiver of %d bytes", len(v))
 	}
 	return w, nil

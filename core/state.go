@@ -95,16 +95,16 @@ func (n *Node) forgetMembers() {
 // AppendState appends the canonical encoding of the protocol state: equal bytes
 // mean equal behaviour, timers apart. AppendTimers appends those.
 func (n *Node) AppendState(dst []byte) []byte {
-	c := coder{b: dst, encode: true}
+	c := coder{written: dst, encode: true}
 	n.codeState(&c)
-	return c.b
+	return c.written
 }
 
 // AppendTimers appends every instant and the jitter's generator.
 func (n *Node) AppendTimers(dst []byte) []byte {
-	c := coder{b: dst, encode: true}
+	c := coder{written: dst, encode: true}
 	n.codeTimers(&c)
-	return c.b
+	return c.written
 }
 
 // Fingerprint hashes the protocol state.
@@ -123,9 +123,9 @@ func (n *Node) LoadState(state, timers []byte) error {
 		b    []byte
 		code func(*coder)
 	}{{state, n.codeState}, {timers, n.codeTimers}} {
-		c := coder{b: part.b}
+		c := coder{decoder: newDecoder(part.b)}
 		part.code(&c)
-		if c.failed || len(c.b) != 0 {
+		if !c.Done() {
 			return fmt.Errorf("%w: %d bytes", errState, len(part.b))
 		}
 	}
@@ -182,7 +182,7 @@ func (n *Node) codeMembers(c *coder) {
 		}
 		n.codeAdmissions(c)
 	}
-	if c.failed = c.failed || len(n.lrn.peers) != len(n.cfg.Seats); c.encode || c.failed {
+	if c.Failed = c.Failed || len(n.lrn.peers) != len(n.cfg.Seats); c.encode || c.Failed {
 		return
 	}
 	if n.mem.Membership = (Membership{}); n.id.genesis != nil {
@@ -257,7 +257,7 @@ func (n *Node) codeLocality(c *coder) {
 	c.instance(&n.loc.last)
 	list(c, &n.loc.waiting, func(w *awaited) { c.instance(&w.at); word(c, &w.ticket) })
 	if !c.encode {
-		c.failed = n.restoreSetting(setting) != nil || c.failed
+		c.Failed = n.restoreSetting(setting) != nil || c.Failed
 	}
 }
 
@@ -359,11 +359,11 @@ func (n *Node) codeTimers(c *coder) {
 	}
 }
 
-// coder writes fields to b, or reads them from it.
+// coder appends fields to written, or reads them from its decoder.
 type coder struct {
-	b      []byte
-	encode bool
-	failed bool
+	decoder
+	written []byte
+	encode  bool
 }
 
 type integer interface {
@@ -373,15 +373,10 @@ type integer interface {
 // word codes one number in eight bytes.
 func word[T integer](c *coder, v *T) {
 	if c.encode {
-		c.b = binary.LittleEndian.AppendUint64(c.b, uint64(*v))
+		c.written = binary.LittleEndian.AppendUint64(c.written, uint64(*v))
 		return
 	}
-	if len(c.b) < 8 {
-		c.failed = true
-		return
-	}
-	*v = T(binary.LittleEndian.Uint64(c.b))
-	c.b = c.b[8:]
+	*v = T(c.U64())
 }
 
 func (c *coder) instance(i *Instance) { word(c, i) }
@@ -400,22 +395,18 @@ func (c *coder) bool(v *bool) {
 // bytes codes a fixed number of bytes in place.
 func (c *coder) bytes(p []byte) {
 	if c.encode {
-		c.b = append(c.b, p...)
+		c.written = append(c.written, p...)
 		return
 	}
-	if len(c.b) < len(p) {
-		c.failed = true
-		return
-	}
-	c.b = c.b[copy(p, c.b):]
+	copy(p, c.Take(len(p)))
 }
 
 func (c *coder) value(v *Value) {
 	size := len(*v)
 	word(c, &size)
 	if !c.encode {
-		if c.failed || size < 0 || size > len(c.b) {
-			c.failed = true
+		if c.Failed || size < 0 || size > len(c.Rest) {
+			c.Failed = true
 			return
 		}
 		*v = make(Value, size)
@@ -435,14 +426,14 @@ func (c *coder) genesis(g **Genesis) {
 		v = EncodeGenesis(nil, *g)
 	}
 	c.value(&v)
-	if c.encode || c.failed {
+	if c.encode || c.Failed {
 		return
 	}
 	*g = nil
 	if len(v) > 0 {
 		var err error
 		*g, err = DecodeGenesis(v)
-		c.failed = err != nil
+		c.Failed = err != nil
 	}
 }
 
@@ -451,8 +442,8 @@ func list[T any](c *coder, s *[]T, item func(*T)) {
 	size := len(*s)
 	word(c, &size)
 	if !c.encode {
-		if c.failed || size < 0 || size > len(c.b) {
-			c.failed = true
+		if c.Failed || size < 0 || size > len(c.Rest) {
+			c.Failed = true
 			return
 		}
 		*s = make([]T, size)

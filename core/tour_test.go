@@ -326,7 +326,7 @@ func (n *tourist) told(before seen) []string {
 		say("fails ticket %d: %s", f.Ticket, map[FailureReason]string{NotMaster: "not master", OutcomeUnknown: "outcome unknown"}[f.Reason])
 	}
 	for _, o := range e.Outcomes {
-		say("ends ticket %d: %q", o.Ticket, o.Reason)
+		say("ends ticket %d: %q", o.Ticket, o.Text)
 	}
 	return lines
 }

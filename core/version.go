@@ -159,14 +159,14 @@ func (v Value) Needs() byte {
 // Needs returns the lowest version in which a record can be read, and the instance that
 // brought it; 0: none did.
 func (r *Record) Needs() (version byte, since Instance) {
-	d := decoder{b: r.Bytes}
+	d := newDecoder(r.Bytes)
 	switch {
 	case r.Kind == RecordAccepted:
 		return Value(r.Bytes).Needs(), r.Instance
-	case r.Kind == RecordGenesis && d.u8() > 2:
-		return d.u8(), 0
-	case r.Kind == RecordSetting && d.u8() > 1:
-		return max(d.u8(), min(r.Bytes[0], membersVersion)), d.instance()
+	case r.Kind == RecordGenesis && d.U8() > 2:
+		return d.U8(), 0
+	case r.Kind == RecordSetting && d.U8() > 1:
+		return max(d.U8(), min(r.Bytes[0], membersVersion)), d.instance()
 	default:
 		return 1, 0
 	}

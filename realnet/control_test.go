@@ -52,7 +52,7 @@ func TestControl_ObeysWhoNamesTheCluster(t *testing.T) {
 		{master, "ricky", "/locality?datacentre=west&waived=maybe", http.StatusBadRequest, "waived must be true or false"},
 		{master, "ricky", "/locality?waived=true", http.StatusBadRequest, ""},
 		{master, "ricky", "/locality?datacentre=north&waived=true", http.StatusConflict, `no voter is in datacentre "north"; there are east west`},
-		{tr.servers[other], "ricky", "/locality?datacentre=west&waived=true", http.StatusConflict, core.ReasonNotMaster},
+		{tr.servers[other], "ricky", "/locality?datacentre=west&waived=true", http.StatusConflict, "this node is not the master"},
 		{master, "ricky", "/locality?datacentre=west&waived=true", http.StatusOK, `"ok":true`},
 	} {
 		code, body := post(t, c.s, c.cluster, c.path)

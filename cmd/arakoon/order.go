@@ -30,7 +30,7 @@ func order(ctx context.Context, cfg *ini.Config, path string) (node string, err 
 		if errors.As(err, &refused) && refused.Status == http.StatusBadRequest {
 			return "", err // it would be wrong everywhere
 		}
-		if refused != nil && refused.Text == core.ReasonNotMaster {
+		if refused != nil && refused.Reason == core.ReasonNotMaster.String() {
 			elsewhere = append(elsewhere, err)
 			continue
 		}

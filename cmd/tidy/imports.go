@@ -19,12 +19,13 @@ type ownRule struct {
 
 // ownRules is the house.
 var ownRules = []ownRule{
-	{"core", nil, "the protocol is a pure function: it knows nobody"},
+	{"core/le", nil, "a byte reader knows no format"},
+	{"core", []string{"core/le"}, "the protocol is a pure function: it knows nobody"},
 	{"core/disk", nil, "the border to storage is below everything that stores"},
 	{"core/disk/simdisk", []string{"core/disk"}, "the simulated disk obeys the same interface; production code never imports it"},
 	{"core/connorder", nil, "both hosts order the requests of a connection by the same rules, whatever a request is"},
 	{"core/frame", []string{"core"}, "the bytes of a connection carry envelopes; both hosts make and judge them by the same code"},
-	{"core/tlog", []string{"core", "core/disk"}, "the log writes the core's records on a disk"},
+	{"core/tlog", []string{"core", "core/disk", "core/le"}, "the log writes the core's records on a disk"},
 	{"core/replica", []string{"core", "core/disk", "core/tlog"}, "the effect loop joins node, log and a state machine it knows by interface"},
 	{"kvstore/command", nil, "the vocabulary is shared by store, model and clients, so it drags nothing along"},
 	{"kvstore/tree", []string{"core", "core/disk"}, "the store file knows instances and a disk, not what its entries mean"},

@@ -52,6 +52,21 @@ type Pending struct{ WaitsFor string }
 
 func (p *Pending) Error() string { return p.WaitsFor }
 
+// Refused is the answer to an operator's request that the node doesn't carry out.
+type Refused struct {
+	Reason core.Reason
+	Text   string
+}
+
+// Error returns the text.
+func (r *Refused) Error() string { return r.Text }
+
+// RefusedFor reports whether an error is a refusal for that reason.
+func RefusedFor(err error, reason core.Reason) bool {
+	var r *Refused
+	return errors.As(err, &r) && r.Reason == reason
+}
+
 // Meet returns the seat of a node that speaks to this one, a new seat if neither file nor log
 // has named it; core.NoSeat if that is no name.
 func (r *Replica) Meet(now core.Instant, name string) core.Seat {
@@ -82,10 +97,10 @@ func (r *Replica) outcome(now core.Instant, o core.Outcome) {
 	}
 	delete(r.admin.tickets, o.Ticket)
 	var err error
-	if o.Pending {
-		err = &Pending{o.Reason}
-	} else if o.Reason != "" {
-		err = errors.New(o.Reason)
+	if o.Reason == core.ReasonPending {
+		err = &Pending{o.Text}
+	} else if o.Reason != core.ReasonNone {
+		err = &Refused{o.Reason, o.Text}
 	}
 	if h, is := tag.(*handOver); is {
 		r.triedHandOver(now, h, err)

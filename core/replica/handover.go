@@ -60,7 +60,7 @@ func (r *Replica) tryHandOver(now core.Instant, h *handOver) {
 // triedHandOver ends an order, or has it tried again.
 func (r *Replica) triedHandOver(now core.Instant, h *handOver, err error) {
 	again := now.Add(r.patience() / 25)
-	if err == nil || err.Error() == core.ReasonOnlyVoter || again >= h.until || r.node.Role() != core.RoleMaster {
+	if err == nil || RefusedFor(err, core.ReasonOnlyVoter) || again >= h.until || r.node.Role() != core.RoleMaster {
 		h.ended(now, err)
 		return
 	}

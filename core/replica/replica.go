@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,7 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// Config is what Open needs. Core.Incarnation and Core.NewCluster are filled in
+// Config is what Open needs. Core.Incarnation, NewCluster and ProcessID are filled in
 // by Open, from the directory and from Rand.
 type Config struct {
 	Core         core.Config
@@ -190,6 +191,11 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 			"move the node's whole directory away and start it as a new one", tlog.ErrMissing, newest, opened.Last)
 	}
 	cfg.Core.Incarnation = opened.Incarnation
+	if cfg.Core.ProcessID == 0 {
+		var id [8]byte
+		cfg.Rand(id[:])
+		cfg.Core.ProcessID = binary.LittleEndian.Uint64(id[:]) | 1
+	}
 	if cfg.Core.NewCluster.IsZero() {
 		cfg.Rand(cfg.Core.NewCluster[:])
 	}

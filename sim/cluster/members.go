@@ -105,7 +105,7 @@ func (w *World) ordered(o *MemberOrder, r *Request) {
 		w.done(o, core.Seat(r.Node))
 	case r.Outcome == Unknown, errors.As(r.err, new(*replica.Pending)):
 		o.Repeated, o.Said = true, r.Refused
-	case r.err != nil && r.Refused != core.ReasonNotMaster:
+	case r.err != nil && !replica.RefusedFor(r.err, core.ReasonNotMaster):
 		w.Nemesis.Ordered, o.Said = nil, r.Refused
 	}
 }

@@ -115,6 +115,7 @@ func (n *Node) Config() replica.Config {
 		Rand:  dice.Fill,
 		Trace: n.traced,
 	}
+	cfg.Core.ProcessID = cfg.Core.Seed
 	w.Opts.Roles(&cfg.Core)
 	n.editFile(&cfg.Core)
 	w.Opts.Files(&cfg)

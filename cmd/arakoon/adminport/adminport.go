@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
@@ -33,7 +34,8 @@ const maxAnswer = 4 << 20
 // Refusal is an answer other than 200: the node was reached.
 type Refusal struct {
 	Node, Text string
-	Status     int // of HTTP
+	Status     int    // of HTTP
+	Reason     string // a core.Reason, as its String has it; "": the node gave none
 }
 
 func (e *Refusal) Error() string { return "node " + e.Node + ": " + e.Text }
@@ -74,9 +76,19 @@ func Ask(ctx context.Context, cluster, method string, n *ini.Node, path string) 
 		return nil, unreached(n, errors.New(strings.TrimSpace(string(body))))
 	}
 	if resp.StatusCode != http.StatusOK {
-		return body, &Refusal{n.Name, strings.TrimSpace(string(body)), resp.StatusCode}
+		return body, refusal(n.Name, resp, strings.TrimSpace(string(body)))
 	}
 	return body, nil
+}
+
+// refusal reads an answer other than 200. Builds of version 2 send no code, and their one sentence
+// that matters can't change any more.
+func refusal(node string, resp *http.Response, text string) *Refusal {
+	r := &Refusal{Node: node, Text: text, Status: resp.StatusCode, Reason: resp.Header.Get("Arakoon-Reason")}
+	if r.Reason == "" && text == "this node is not the master" {
+		r.Reason = core.ReasonNotMaster.String()
+	}
+	return r
 }
 
 // unreached is the error of a node that wasn't reached.

@@ -216,7 +216,7 @@ func (c *Changer) failed(a *attempt, err error) (done bool, _ error) {
 		a.order.Repeated = a.order.Repeated || !unsent(err)
 	case said.Status == http.StatusServiceUnavailable: // it stops, and may have taken it
 		a.order.Repeated = true
-	case said.Text != core.ReasonNotMaster:
+	case said.Reason != core.ReasonNotMaster.String():
 		return false, refusal(said.Text)
 	}
 	if time.Since(a.heard) > c.Patience {

@@ -87,7 +87,8 @@ func TestDo_AnOrderThatMayHaveBeenTakenIsRepeatedAsSuch(t *testing.T) {
 		case (r.FormValue("repeated") == "true") != (n > 2):
 			http.Error(w, "repeated is wrong", http.StatusConflict)
 		case n == 1:
-			http.Error(w, core.ReasonNotMaster, http.StatusConflict)
+			w.Header().Set("Arakoon-Reason", core.ReasonNotMaster.String())
+			http.Error(w, "in other words", http.StatusConflict)
 		case n == 2:
 			panic(http.ErrAbortHandler)
 		case n < 5:
