@@ -284,7 +284,7 @@ func (n *Node) awaits(name string) string {
 	case voter != nil && slices.Contains(n.mem.Retired, a.disk):
 		return "its disk was replaced by another, and gets the vote back only by arakoon member promote " + name
 	case a.VoidID > n.mem.LastID:
-		return "its log names a member id that was never given: start it with empty directories"
+		return "its log is not of this cluster's history: start it with empty directories"
 	case !a.caughtUp, voter == nil && a.Applied < n.mem.At: // a report from before the order may be of a disk that is gone
 		return fmt.Sprintf("it catches up, and has applied instance %d of %d", a.Applied, n.lrn.commit)
 	case a.Damaged:
@@ -301,7 +301,7 @@ func (n *Node) awaits(name string) string {
 	if voter != nil { // a lost vote that comes back makes nothing worse
 		return ""
 	}
-	return n.unviable(m.Change, n.answering(n.now.Add(-n.cfg.LeasePeriod), 0))
+	return n.unviableNow(m.Change, n.answering(n.now.Add(-n.cfg.LeasePeriod), 0))
 }
 
 // admitting returns the membership with the change that gives an applicant its vote.

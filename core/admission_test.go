@@ -230,3 +230,26 @@ func TestFirstBoot_NotWithAStoreOrAFileThatKnowsOfACluster(t *testing.T) {
 		require.Empty(t, n.Step(2, Tick{}).Append)
 	}
 }
+
+func TestReadmission_NotForAnImageOfTheOnlyVoter(t *testing.T) {
+	c := founded(t, "a")
+	a := c.hosts[0]
+	rollBack := c.image(a)
+	for _, name := range []string{"b", "c"} {
+		c.boot(name, "a b c")
+		c.must(VerbAdd, name, "")
+	}
+	a.down = true
+	m := c.elect()
+	rollBack()
+	c.step(m, Freeze{})
+	c.run(5 * testLease)
+	c.start(a)
+	c.run(5 * testLease)
+	require.True(t, a.node.Forked())
+	require.Zero(t, a.node.mem.Epoch)
+	c.newDisk(a)
+	a.cfg.Seats = seatsOf("a b c")
+	c.start(a)
+	c.votesAs(a, 4)
+}

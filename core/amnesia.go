@@ -1,6 +1,9 @@
 package core
 
-import "cmp"
+import (
+	"cmp"
+	"math"
+)
 
 // A disk may be replaced by an older image of itself: a virtual machine is rolled back,
 // a directory is restored from a backup. Every byte of it is in order, and yet promises
@@ -71,5 +74,23 @@ func (n *Node) restoreVoidID(r Restored) {
 	n.acc.voidID = r.ForgottenID
 	if v := n.founder(r.Genesis); r.Forgotten && v != nil {
 		n.acc.voidID = max(n.acc.voidID, v.Member)
+	}
+}
+
+// everyID is the void id of a disk that has a history of its own.
+const everyID MemberID = math.MaxUint32
+
+// Forked reports whether this disk is an image of a time when it was the only voter, and the cluster has
+// gone on since. It may have chosen entries alone that differ from the cluster's, so it can't catch up:
+// it neither votes nor listens, nor gives entries to anybody, for good.
+func (n *Node) Forked() bool { return n.acc.voidID == everyID }
+
+// detectFork looks for a later epoch of which this node, the only voter, knows nothing: no change
+// is chosen without its disk.
+func (n *Node) detectFork(env *Envelope) {
+	if env.Epoch > n.mem.Epoch && n.knowsUs(env) && len(n.mem.Voters) == 1 && n.votes() && !n.changing() {
+		n.stepDown()
+		n.acc.voidID = everyID
+		n.append(Record{Kind: RecordForgotten, Instance: n.acc.last(), Ballot: Ballot{Member: everyID}})
 	}
 }

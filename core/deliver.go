@@ -7,6 +7,10 @@ func (n *Node) onDeliver(env *Envelope) {
 		n.refuse("wrong seat")
 		return
 	}
+	if n.detectFork(env); n.Forked() {
+		n.refuse(RefusedHistory)
+		return
+	}
 	n.heardVersion(env)
 	n.noteVote(env)
 	if !env.ToInc.IsZero() && env.ToInc != n.cfg.Incarnation {

@@ -200,7 +200,7 @@ func (n *Node) writeIfViable(o Order, m Membership, c Change) Outcome {
 	if !o.Repeated || p.since == 0 || n.now > p.since.Add(2*n.cfg.LeasePeriod) {
 		*p, n.lse.nextAt = poll{n.now, n.lrn.commit}, n.now
 	}
-	switch reason := n.unviable(c, n.answering(p.since, p.commit)); {
+	switch reason := n.unviableNow(c, n.answering(p.since, p.commit)); {
 	case reason == "":
 		return n.write(m)
 	case n.now < p.since.Add(n.cfg.LeasePeriod/2):
@@ -246,6 +246,17 @@ func (n *Node) unviable(c Change, up SeatSet) string {
 	default:
 		return ""
 	}
+}
+
+// unviableNow is unviable for voters that have answered. If this master leaves, another node must have
+// said that it could lead: its own file may forbid what the log allows.
+func (n *Node) unviableNow(c Change, up SeatSet) string {
+	fit := func(seat Seat) bool { return up.Has(seat) && n.pro.heirs[seat].fit }
+	led := c.Out != n.NameOf(n.cfg.Self) || c.In.Name != "" && n.mayLead(c.In) || slices.ContainsFunc(n.id.others, fit)
+	if reason := n.unviable(c, up); reason != "" || led {
+		return reason
+	}
+	return "no other node is ready to lead: arakoon status shows which lag, or have a file that doesn't let them"
 }
 
 // unviableDatacentre says which datacentre of these voters could not do what the locality rule asks.

@@ -154,3 +154,19 @@ func TestOrders_RefusedForADatacentre(t *testing.T) {
 	c.refuses(orderOf(VerbAdd, "d@w", ""), "locality waive")
 	c.refuses(orderOf(VerbRemove, f.name(), ""), "locality waive")
 }
+
+func TestOrders_RefusedIfNoOtherNodeWouldLeadByItsOwnFile(t *testing.T) {
+	c := founded(t, "a b")
+	f := c.followers()[0]
+	f.cfg.Seats[f.cfg.Self].Witness = true
+	c.start(f)
+	c.refuses(orderOf(VerbRemove, c.elect().name(), ""), "ready to lead")
+}
+
+func TestOrders_RefusedBeyondTheLimitOfMembers(t *testing.T) {
+	c := founded(t, "a")
+	for k := range MaxMembers - 1 {
+		c.must(VerbAddLearner, fmt.Sprint("n", k), "")
+	}
+	c.refuses(orderOf(VerbAddLearner, "z", ""), "at most 24 members")
+}

@@ -129,6 +129,8 @@ func (r *Replica) waitingFor() string {
 		return "the nodes' states differ and no majority agrees: nobody serves"
 	case r.rebuilding:
 		return "the store is behind the log's beginning: a snapshot must come"
+	case r.node.Forked():
+		return "this disk is a copy from when the node was the only voter, and the cluster has gone on without it: what it acknowledged since it was put back is not in the cluster. Start it with empty directories and the cluster's present file"
 	case r.node.Vote() == core.VoteForgotten:
 		return "this disk is an older copy of itself and has forgotten what it promised: the node learns, and then votes again by itself"
 	case r.node.Vote() == core.VoteRetired:
