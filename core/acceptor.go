@@ -6,10 +6,10 @@ import "slices"
 // (Paxos Made Simple, 2.2, P1a and P2a). It doesn't care about roles.
 type acceptor struct {
 	promised Ballot
-	// base is the commit index; held[k] is what is accepted for base+1+k. There
+	// commit is the commit index; held[k] is what is accepted for base+1+k. There
 	// is no hole, in the log's files neither.
-	base Instance
-	held []heldEntry
+	commit   Instance
+	accepted []acceptedEntry
 	// parked are accepts beyond a gap: no vote, memory only, ascending.
 	parked []Entry
 	// While there is damage it votes for nothing.
@@ -19,20 +19,20 @@ type acceptor struct {
 	voidID MemberID
 }
 
-// heldEntry is an accepted entry and the append that made it durable.
-type heldEntry struct {
+// acceptedEntry is an accepted entry and the append that made it durable.
+type acceptedEntry struct {
 	ballot   Ballot
 	value    Value
 	position Position
 }
 
 func (a *acceptor) restore(r Restored) {
-	a.promised, a.base = r.Promised, r.Commit
+	a.promised, a.commit = r.Promised, r.Commit
 	for _, e := range r.Entries {
-		if e.Instance != a.base+Instance(len(a.held))+1 {
-			assertf("restored instance %d behind %d entries above %d", e.Instance, len(a.held), a.base)
+		if e.Instance != a.commit+Instance(len(a.accepted))+1 {
+			assertf("restored instance %d behind %d entries above %d", e.Instance, len(a.accepted), a.commit)
 		}
-		a.held = append(a.held, heldEntry{ballot: e.Ballot, value: e.Value})
+		a.accepted = append(a.accepted, acceptedEntry{ballot: e.Ballot, value: e.Value})
 		if a.promised.Less(e.Ballot) { // caught up in a ballot never promised here
 			a.promised = e.Ballot
 		}
@@ -40,21 +40,21 @@ func (a *acceptor) restore(r Restored) {
 }
 
 // last is the highest instance that this node holds or knows chosen.
-func (a *acceptor) last() Instance { return a.base + Instance(len(a.held)) }
+func (a *acceptor) last() Instance { return a.commit + Instance(len(a.accepted)) }
 
-// at returns what is held for instance i, nil if nothing above the commit index.
-func (a *acceptor) at(i Instance) *heldEntry {
-	if i <= a.base || i > a.last() {
+// entry returns what is held for instance i, nil if nothing above the commit index.
+func (a *acceptor) entry(i Instance) *acceptedEntry {
+	if i <= a.commit || i > a.last() {
 		return nil
 	}
-	return &a.held[i-a.base-1]
+	return &a.accepted[i-a.commit-1]
 }
 
 // contiguous returns the end of the run of entries in ballot b that starts at
 // from; from-1 if there is none.
 func (a *acceptor) contiguous(b Ballot, from Instance) Instance {
 	i := from
-	for e := a.at(i); e != nil && e.ballot == b; e = a.at(i) {
+	for e := a.entry(i); e != nil && e.ballot == b; e = a.entry(i) {
 		i++
 	}
 	return i - 1
@@ -62,57 +62,57 @@ func (a *acceptor) contiguous(b Ballot, from Instance) Instance {
 
 // advance moves the commit index: entries up to i leave the acceptor's memory.
 func (a *acceptor) advance(i Instance) {
-	k := min(int(i-a.base), len(a.held))
-	left := copy(a.held, a.held[k:])
-	clear(a.held[left:])
-	a.held = a.held[:left]
-	a.base = i
+	k := min(int(i-a.commit), len(a.accepted))
+	left := copy(a.accepted, a.accepted[k:])
+	clear(a.accepted[left:])
+	a.accepted = a.accepted[:left]
+	a.commit = i
 }
 
 func (a *acceptor) check(commit Instance) {
-	if a.base != commit {
-		assertf("acceptor at %d, commit index %d", a.base, commit)
+	if a.commit != commit {
+		assertf("acceptor at %d, commit index %d", a.commit, commit)
 	}
 }
 
 // fits says whether instance i may get a value of so many bytes while no more than
 // most are undecided. The first may have any length: everything waits for it.
 func (a *acceptor) fits(i Instance, bytes, most int) bool {
-	for k := range a.held {
-		if a.base+Instance(k)+1 != i {
-			bytes += len(a.held[k].value)
+	for k := range a.accepted {
+		if a.commit+Instance(k)+1 != i {
+			bytes += len(a.accepted[k].value)
 		}
 	}
-	return i == a.base+1 || bytes <= most
+	return i == a.commit+1 || bytes <= most
 }
 
 // suffix copies out what is held from instance from on.
 func (a *acceptor) suffix(from Instance) []Entry {
 	var entries []Entry
 	for i := from; i <= a.last(); i++ {
-		if e := a.at(i); e != nil {
+		if e := a.entry(i); e != nil {
 			entries = append(entries, Entry{Instance: i, Ballot: e.ballot, Value: e.value})
 		}
 	}
 	return entries
 }
 
-// hold accepts value v for instance i in ballot b: it replaces one entry and
+// accept accepts value v for instance i in ballot b: it replaces one entry and
 // leaves later ones alone, for they may be chosen.
-func (n *Node) hold(i Instance, b Ballot, v Value) {
-	if n.acc.promised.Less(b) {
-		assertf("accepting in %v, promised %v", b, n.acc.promised)
+func (n *Node) accept(i Instance, b Ballot, v Value) {
+	if n.acceptor.promised.Less(b) {
+		assertf("accepting in %v, promised %v", b, n.acceptor.promised)
 	}
-	e := heldEntry{ballot: b, value: v, position: n.log.position + 1}
-	switch old := n.acc.at(i); {
+	e := acceptedEntry{ballot: b, value: v, position: n.log.lastPosition + 1}
+	switch old := n.acceptor.entry(i); {
 	case old != nil && b.Less(old.ballot):
 		assertf("instance %d: ballot %v over %v", i, b, old.ballot)
 	case old != nil:
 		*old = e
-	case i == n.acc.last()+1:
-		n.acc.held = append(n.acc.held, e)
+	case i == n.acceptor.last()+1:
+		n.acceptor.accepted = append(n.acceptor.accepted, e)
 	default:
-		assertf("instance %d would leave a hole behind %d", i, n.acc.last())
+		assertf("instance %d would leave a hole behind %d", i, n.acceptor.last())
 	}
 	n.append(Record{Kind: RecordAccepted, Instance: i, Ballot: b, Bytes: v})
 }
@@ -120,46 +120,46 @@ func (n *Node) hold(i Instance, b Ballot, v Value) {
 // promise raises the promised ballot. A node that takes up another's
 // ballot is no longer master (spec: StepDown).
 func (n *Node) promise(b Ballot) {
-	if !n.acc.promised.Less(b) {
-		assertf("promising %v after %v", b, n.acc.promised)
+	if !n.acceptor.promised.Less(b) {
+		assertf("promising %v after %v", b, n.acceptor.promised)
 	}
-	if n.pro.role >= RoleAsking && b.Member != n.id.member {
+	if n.proposer.role >= RoleAsking && b.Member != n.identity.member {
 		n.stepDown()
 	}
-	n.acc.promised = b
-	n.save()
-	clear(n.acc.parked)
-	n.acc.parked = n.acc.parked[:0]
+	n.acceptor.promised = b
+	n.saveHardState()
+	clear(n.acceptor.parked)
+	n.acceptor.parked = n.acceptor.parked[:0]
 }
 
 // refusal says why the acceptor would not promise ballot b now; 0 if it would.
 func (n *Node) refusal(b Ballot) Refusal {
 	switch {
-	case n.id.member == 0:
+	case n.identity.member == 0:
 		return RefusedNotVoter
 	case n.forgotten():
 		return RefusedForgotten
-	case n.acc.damage.any():
+	case n.acceptor.damage.any():
 		return RefusedDamaged
-	case b.Less(n.acc.promised):
+	case b.Less(n.acceptor.promised):
 		return RefusedPromised
-	case n.lse.quarantined(n.now, b.Member):
+	case n.lease.quarantined(n.now, b.Member):
 		return RefusedQuarantine
-	case n.lse.grantedToOther(n.now, b.Member):
+	case n.lease.grantedToOther(n.now, b.Member):
 		return RefusedGrant
 	default:
 		return 0
 	}
 }
 
-// onAsk answers a candidate's question without any durable effect.
-func (n *Node) onAsk(from Seat, m *Ask) {
+// onPreVote answers a candidate's question without any durable effect.
+func (n *Node) onPreVote(from Seat, m *Ask) {
 	reason := n.refusal(m.B)
 	switch {
-	case reason != 0 || m.B == n.acc.promised:
+	case reason != 0 || m.B == n.acceptor.promised:
 		n.nack(from, m.B, max(reason, RefusedPromised))
-	case n.lrn.commit >= m.From:
-		n.sendAfterSync(from, &Behind{B: m.B, Commit: n.lrn.commit})
+	case n.learner.commit >= m.From:
+		n.sendAfterSync(from, &Behind{B: m.B, Commit: n.learner.commit})
 	default:
 		n.send(from, &AskYes{B: m.B})
 	}
@@ -172,27 +172,27 @@ func (n *Node) onPrepare(from Seat, m *Prepare) {
 		n.nack(from, m.B, reason)
 		return
 	}
-	if n.lrn.commit >= m.From {
-		n.sendAfterSync(from, &Behind{B: m.B, Commit: n.lrn.commit})
+	if n.learner.commit >= m.From {
+		n.sendAfterSync(from, &Behind{B: m.B, Commit: n.learner.commit})
 		return
 	}
-	n.standAfter(n.now, n.cfg.LeasePeriod/2+n.jitter())
-	repeated := !n.acc.promised.Less(m.B)
+	n.campaignAfter(n.now, n.cfg.LeasePeriod/2+n.jitter())
+	repeated := !n.acceptor.promised.Less(m.B)
 	if !repeated {
 		n.promise(m.B)
 		n.trace(Event{Action: ActPromise, Ballot: m.B, From: from})
 	}
-	entries := n.acc.suffix(m.From)
-	if repeated && n.lengthy(entries) {
+	entries := n.acceptor.suffix(m.From)
+	if repeated && n.tooLongToRepeat(entries) {
 		return
 	}
-	n.sendAfterSync(from, &Promise{B: m.B, From: m.From, Commit: n.lrn.commit, Entries: entries})
+	n.sendAfterSync(from, &Promise{B: m.B, From: m.From, Commit: n.learner.commit, Entries: entries})
 }
 
-// lengthy says whether entries take so long on a slow link, above 72 KiB, that they are
+// tooLongToRepeat says whether entries take so long on a slow link, above 72 KiB, that they are
 // told once in a ballot: they are still on their way, and copies would hold up all that
 // follows. If they are lost the next ballot gets them.
-func (n *Node) lengthy(entries []Entry) bool {
+func (n *Node) tooLongToRepeat(entries []Entry) bool {
 	bytes := 0
 	for _, e := range entries {
 		bytes += len(e.Value)
@@ -219,10 +219,10 @@ func (n *Node) onAccept(from Seat, m *Accept) {
 func (n *Node) followBallot(from Seat, b Ballot, commit Instance) bool {
 	votes := n.votes()
 	if !votes {
-		n.lse.heard, n.lse.heardEnd = from, n.now.Add(n.cfg.LeasePeriod)
+		n.lease.heardMaster, n.lease.heardMasterUntil = from, n.now.Add(n.cfg.LeasePeriod)
 		n.heardCommit(from, commit)
 	}
-	if b.Less(n.acc.promised) {
+	if b.Less(n.acceptor.promised) {
 		n.nack(from, b, RefusedPromised)
 		return false
 	}
@@ -230,14 +230,14 @@ func (n *Node) followBallot(from Seat, b Ballot, commit Instance) bool {
 		n.nack(from, b, n.refusal(b))
 		return false
 	}
-	if n.acc.promised.Less(b) {
+	if n.acceptor.promised.Less(b) {
 		n.promise(b)
 		n.trace(Event{Action: ActFollow, Ballot: b, From: from})
 	}
-	if n.pro.role == RoleAsking { // somebody leads already
+	if n.proposer.role == RoleAsking { // somebody leads already
 		n.stepDown()
 	}
-	n.pro.master = from
+	n.proposer.master = from
 	return true
 }
 
@@ -245,36 +245,36 @@ func (n *Node) acceptValues(m *Accept) {
 	waives := slices.ContainsFunc(m.Values, func(v Value) bool { return v.Kind() == KindLocality })
 	for k, v := range m.Values {
 		i := m.From + Instance(k)
-		switch e := n.acc.at(i); {
-		case i <= n.lrn.commit || i > n.lrn.commit+n.reach(v.Kind()):
+		switch e := n.acceptor.entry(i); {
+		case i <= n.learner.commit || i > n.learner.commit+n.acceptWindow(v.Kind()):
 		case e != nil && e.ballot == m.B: // repeated
 		case v.Kind() == KindNoop && !n.takesNoops(m.Commit): // it comes again
-		case e == nil && i > n.acc.last()+1:
+		case e == nil && i > n.acceptor.last()+1:
 			n.park(Entry{Instance: i, Ballot: m.B, Value: v})
-		case !waives && !n.hasRoom(i, v): // it comes again
+		case !waives && !n.withinByteLimit(i, v): // it comes again
 		default:
-			n.hold(i, m.B, v)
+			n.accept(i, m.B, v)
 			n.trace(Event{Action: ActAccept, Ballot: m.B, Instance: i, Digest: v.Digest()})
 		}
 	}
 }
 
-// hasRoom says whether an acceptor takes a value now. It takes half as much again as a
+// withinByteLimit says whether an acceptor takes a value now. It takes half as much again as a
 // master sends, for values of older ballots may be in the way. What leads to a waiver it
 // takes at once: nothing may be chosen before that is.
-func (n *Node) hasRoom(i Instance, v Value) bool {
-	return n.acc.fits(i, len(v), n.mostHeld())
+func (n *Node) withinByteLimit(i Instance, v Value) bool {
+	return n.acceptor.fits(i, len(v), n.maxUndecidedBytes())
 }
 
-func (n *Node) mostHeld() int { return n.cfg.FlightBytes + n.cfg.FlightBytes/2 }
+func (n *Node) maxUndecidedBytes() int { return n.cfg.FlightBytes + n.cfg.FlightBytes/2 }
 
 // park keeps an accept beyond a gap: at most a window of them, and no more bytes than
 // could be accepted.
 func (n *Node) park(e Entry) {
-	at, bytes := len(n.acc.parked), len(e.Value)
-	for k, p := range n.acc.parked {
+	at, bytes := len(n.acceptor.parked), len(e.Value)
+	for k, p := range n.acceptor.parked {
 		if p.Instance == e.Instance {
-			n.acc.parked[k] = e
+			n.acceptor.parked[k] = e
 			return
 		}
 		if p.Instance > e.Instance {
@@ -282,53 +282,53 @@ func (n *Node) park(e Entry) {
 		}
 		bytes += len(p.Value)
 	}
-	if len(n.acc.parked) >= int(2*n.alpha()) || len(n.acc.parked) > 0 && bytes > n.mostHeld() {
+	if len(n.acceptor.parked) >= int(2*n.alpha()) || len(n.acceptor.parked) > 0 && bytes > n.maxUndecidedBytes() {
 		return
 	}
-	n.acc.parked = append(n.acc.parked, Entry{})
-	copy(n.acc.parked[at+1:], n.acc.parked[at:])
-	n.acc.parked[at] = e
+	n.acceptor.parked = append(n.acceptor.parked, Entry{})
+	copy(n.acceptor.parked[at+1:], n.acceptor.parked[at:])
+	n.acceptor.parked[at] = e
 }
 
 // unpark accepts what was parked and has no gap before it any more.
 func (n *Node) unpark(b Ballot) {
 	k := 0
-	for ; k < len(n.acc.parked); k++ {
-		p := n.acc.parked[k]
-		if p.Instance > n.acc.last()+1 {
+	for ; k < len(n.acceptor.parked); k++ {
+		p := n.acceptor.parked[k]
+		if p.Instance > n.acceptor.last()+1 {
 			break
 		}
-		if e := n.acc.at(p.Instance); p.Ballot == b && p.Instance > n.lrn.commit && (e == nil || e.ballot != b) && n.hasRoom(p.Instance, p.Value) {
-			n.hold(p.Instance, b, p.Value)
+		if e := n.acceptor.entry(p.Instance); p.Ballot == b && p.Instance > n.learner.commit && (e == nil || e.ballot != b) && n.withinByteLimit(p.Instance, p.Value) {
+			n.accept(p.Instance, b, p.Value)
 			n.trace(Event{Action: ActAccept, Ballot: b, Instance: p.Instance, Digest: p.Value.Digest()})
 		}
 	}
-	left := copy(n.acc.parked, n.acc.parked[k:])
-	clear(n.acc.parked[left:])
-	n.acc.parked = n.acc.parked[:left]
+	left := copy(n.acceptor.parked, n.acceptor.parked[k:])
+	clear(n.acceptor.parked[left:])
+	n.acceptor.parked = n.acceptor.parked[:left]
 }
 
 // answerAccept votes for what is held without a gap in ballot m.B; an Accept at
 // or below the commit index is answered too, or a new master could wait for
 // ever (LVMUT_ignorebehind).
 func (n *Node) answerAccept(from Seat, m *Accept) {
-	if m.From <= n.lrn.commit {
-		n.send(from, &Chosen{B: m.B, Commit: n.lrn.commit})
+	if m.From <= n.learner.commit {
+		n.send(from, &Chosen{B: m.B, Commit: n.learner.commit})
 	}
-	start := max(m.First, n.lrn.commit+1)
-	if through := n.acc.contiguous(m.B, start); through >= start {
-		n.sendAfterSync(from, &Accepted{B: m.B, Through: through, Commit: n.lrn.commit})
+	start := max(m.First, n.learner.commit+1)
+	if through := n.acceptor.contiguous(m.B, start); through >= start {
+		n.sendAfterSync(from, &Accepted{B: m.B, Through: through, Commit: n.learner.commit})
 	}
 }
 
 func (n *Node) nack(to Seat, b Ballot, reason Refusal) {
-	n.sendAfterSync(to, &Nack{B: b, Reason: reason, Promised: n.acc.promised, Commit: n.lrn.commit})
+	n.sendAfterSync(to, &Nack{B: b, Reason: reason, Promised: n.acceptor.promised, Commit: n.learner.commit})
 }
 
 // alpha is the cluster's window.
 func (n *Node) alpha() Instance {
-	if n.id.genesis == nil {
+	if n.identity.genesis == nil {
 		return DefaultAlpha
 	}
-	return Instance(n.id.genesis.Alpha)
+	return Instance(n.identity.genesis.Alpha)
 }

@@ -29,7 +29,7 @@ func TestAcceptor_WhoIsNoVoterPromisesAcceptsAndGrantsNothing(t *testing.T) {
 		require.Nil(t, sent[*AskYes](s.eff.Send))
 		require.Nil(t, sent[*HeartbeatReply](s.eff.Send))
 		require.False(t, s.eff.Save || len(s.eff.Append) > 0, "%T", m)
-		require.Zero(t, s.n.lse.grantEnd, "%T", m)
+		require.Zero(t, s.n.lease.grantEnd, "%T", m)
 	}
 }
 
@@ -70,9 +70,9 @@ func TestAccept_AnyOrderOfArrivalEndsTheSame(t *testing.T) {
 			s.hear(1, &Accept{B: b1, First: 1, From: i, Values: []Value{want[i-1].Value}})
 			appended += len(s.eff.Append)
 		}
-		require.Equal(t, want, s.n.acc.suffix(1), "%v", order)
+		require.Equal(t, want, s.n.acceptor.suffix(1), "%v", order)
 		require.Equal(t, len(want), appended, "%v: what is held needs no second record", order)
-		require.Empty(t, s.n.acc.parked, "%v", order)
+		require.Empty(t, s.n.acceptor.parked, "%v", order)
 	}
 }
 

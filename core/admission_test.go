@@ -37,14 +37,14 @@ func (c *cluster) boot(name, file string) *host {
 	if seats[0].Datacentre != "" {
 		h.cfg.Rule = RuleLocality
 	}
-	h.marks = contentMarks(h, 1)
+	h.marks = contentDigests(h, 1)
 	c.hosts = append(c.hosts, h)
 	c.start(h)
 	return h
 }
 
-// contentMarks is a state machine whose contents have one sum at every freeze point.
-func contentMarks(h *host, sum byte) func(Instance) []Mark {
+// contentDigests is a state machine whose contents have one sum at every freeze point.
+func contentDigests(h *host, sum byte) func(Instance) []Mark {
 	return func(i Instance) []Mark {
 		if h.values[i].Kind() != KindCheckpoint {
 			return nil
@@ -86,7 +86,7 @@ func (c *cluster) update() {
 
 func (c *cluster) votesAs(h *host, id MemberID) {
 	c.t.Helper()
-	c.until("the vote of "+h.name(), 10*testLease, func() bool { return h.node.votes() && h.node.id.member == id })
+	c.until("the vote of "+h.name(), 10*testLease, func() bool { return h.node.votes() && h.node.identity.member == id })
 	c.run(testLease)
 	require.Equal(c.t, VoteCounts, h.node.Vote())
 }
@@ -120,7 +120,7 @@ func TestReadmission_ANewDiskIsNotCountedBefore(t *testing.T) {
 func TestReadmission_NotWithAnotherDigest(t *testing.T) {
 	c := founded(t, "a b c")
 	h := c.followers()[0]
-	h.marks = contentMarks(h, 2)
+	h.marks = contentDigests(h, 2)
 	c.newDisk(h)
 	c.run(10 * testLease)
 	require.False(t, h.node.Voter())
@@ -136,7 +136,7 @@ func TestReadmission_ALivingVoterKeepsItsVote(t *testing.T) {
 	c.run(testLease * 3 / 2)
 	c.start(old)
 	c.run(5 * testLease)
-	require.Zero(t, c.elect().node.mem.Epoch)
+	require.Zero(t, c.elect().node.members.Epoch)
 	require.Contains(t, c.elect().node.Joining()[old.name()], "silent for two lease periods")
 
 	old.down = true
@@ -169,7 +169,7 @@ func TestReadmission_ARolledBackDiskGetsANewID(t *testing.T) {
 func TestReadmission_NobodyRemindsTheNewDiskOfTheOldOne(t *testing.T) {
 	c := founded(t, "a b c")
 	h, m := c.followers()[0], c.elect()
-	m.node.remember(m.node.SeatOf(h.name()), Ballot{Round: 50, Member: 1}, 1)
+	m.node.recordAcknowledged(m.node.SeatOf(h.name()), Ballot{Round: 50, Member: 1}, 1)
 	c.newDisk(h)
 	c.votesAs(h, 4)
 }
@@ -215,7 +215,7 @@ func TestAddress_IsWhatANodeSaysOfItself(t *testing.T) {
 	m := c.elect().node
 	require.Equal(t, "elsewhere", m.Peers()[m.SeatOf(h.name())].Address)
 	require.Len(t, m.Differences(), 1)
-	require.Zero(t, m.mem.Epoch, "the voters are the same")
+	require.Zero(t, m.members.Epoch, "the voters are the same")
 }
 
 // Its file may be that of the time when it was the only node.
@@ -247,7 +247,7 @@ func TestReadmission_NotForAnImageOfTheOnlyVoter(t *testing.T) {
 	c.start(a)
 	c.run(5 * testLease)
 	require.True(t, a.node.Forked())
-	require.Zero(t, a.node.mem.Epoch)
+	require.Zero(t, a.node.members.Epoch)
 	c.newDisk(a)
 	a.cfg.Seats = seatsOf("a b c")
 	c.start(a)

@@ -22,9 +22,9 @@ type Acknowledged struct {
 	Through Instance
 }
 
-// remember notes what a peer says is durable there.
-func (n *Node) remember(from Seat, b Ballot, through Instance) {
-	a := &n.lrn.peers[from].acked
+// recordAcknowledged notes what a peer says is durable there.
+func (n *Node) recordAcknowledged(from Seat, b Ballot, through Instance) {
+	a := &n.learner.peers[from].acked
 	if a.B.Less(b) {
 		a.B = b
 	}
@@ -34,46 +34,48 @@ func (n *Node) remember(from Seat, b Ballot, through Instance) {
 // askWhatWasAcknowledged asks the voters that have not answered this process.
 // A node that has forgotten something already needn't know more.
 func (n *Node) askWhatWasAcknowledged() {
-	for _, seat := range n.id.others {
-		if !n.id.answered.Has(seat) && !n.forgotten() {
+	for _, seat := range n.identity.otherVoters {
+		if !n.identity.answered.Has(seat) && !n.forgotten() {
 			n.send(seat, &Probe{Life: n.cfg.ProcessID})
-			n.id.probeAt = n.now.Add(n.cfg.LeasePeriod / 2)
+			n.identity.probeAt = n.now.Add(n.cfg.LeasePeriod / 2)
 		}
 	}
 }
 
-// onReminder is the answer. What a node lost is written down before it can be told
+// checkForRollback is the answer. What a node lost is written down before it can be told
 // anything else: the next start may find nobody who remembers. The image may be older than the
 // member id in question, which this node would else take a second time as it catches up.
-func (n *Node) onReminder(from Seat, m *Identity) {
-	if n.id.member != 0 && m.Life == n.cfg.ProcessID {
-		n.id.answered = n.id.answered.With(from)
+func (n *Node) checkForRollback(from Seat, m *Identity) {
+	if n.identity.member != 0 && m.Life == n.cfg.ProcessID {
+		n.identity.answered = n.identity.answered.With(from)
 	}
-	id := cmp.Or(m.AckedBy, n.id.member)
-	if id < n.id.member || id <= n.acc.voidID {
+	id := cmp.Or(m.AckedBy, n.identity.member)
+	if id < n.identity.member || id <= n.acceptor.voidID {
 		return
 	}
 	// What damage took isn't forgotten: the log still tells how far it went, or that it can't.
-	d := &n.acc.damage
-	held := d.vague || m.Acked.Through <= max(n.acc.last(), d.reach)
-	if !n.acc.promised.Less(m.Acked.B) && held {
+	d := &n.acceptor.damage
+	held := d.extentUnknown || m.Acked.Through <= max(n.acceptor.last(), d.lastAccepted)
+	if !n.acceptor.promised.Less(m.Acked.B) && held {
 		return
 	}
-	if n.pro.role >= RoleAsking {
+	if n.proposer.role >= RoleAsking {
 		n.stepDown()
 	}
-	n.acc.voidID = id
-	n.append(Record{Kind: RecordForgotten, Instance: n.acc.last(), Ballot: Ballot{Member: id}})
+	n.acceptor.voidID = id
+	n.append(Record{Kind: RecordForgotten, Instance: n.acceptor.last(), Ballot: Ballot{Member: id}})
 }
 
 // forgotten reports whether this node's member id is void.
-func (n *Node) forgotten() bool { return n.id.member != 0 && n.id.member <= n.acc.voidID }
+func (n *Node) forgotten() bool {
+	return n.identity.member != 0 && n.identity.member <= n.acceptor.voidID
+}
 
 // restoreVoidID takes in what the log says is forgotten; a record without an id is a founder's.
 func (n *Node) restoreVoidID(r Restored) {
-	n.acc.voidID = r.ForgottenID
+	n.acceptor.voidID = r.ForgottenID
 	if v := n.founder(r.Genesis); r.Forgotten && v != nil {
-		n.acc.voidID = max(n.acc.voidID, v.Member)
+		n.acceptor.voidID = max(n.acceptor.voidID, v.Member)
 	}
 }
 
@@ -83,14 +85,14 @@ const everyID MemberID = math.MaxUint32
 // Forked reports whether this disk is an image of a time when it was the only voter, and the cluster has
 // gone on since. It may have chosen entries alone that differ from the cluster's, so it can't catch up:
 // it neither votes nor listens, nor gives entries to anybody, for good.
-func (n *Node) Forked() bool { return n.acc.voidID == everyID }
+func (n *Node) Forked() bool { return n.acceptor.voidID == everyID }
 
 // detectFork looks for a later epoch of which this node, the only voter, knows nothing: no change
 // is chosen without its disk.
 func (n *Node) detectFork(env *Envelope) {
-	if env.Epoch > n.mem.Epoch && n.knowsUs(env) && len(n.mem.Voters) == 1 && n.votes() && !n.changing() {
+	if env.Epoch > n.members.Epoch && n.knowsThisDisk(env) && len(n.members.Voters) == 1 && n.votes() && !n.changing() {
 		n.stepDown()
-		n.acc.voidID = everyID
-		n.append(Record{Kind: RecordForgotten, Instance: n.acc.last(), Ballot: Ballot{Member: everyID}})
+		n.acceptor.voidID = everyID
+		n.append(Record{Kind: RecordForgotten, Instance: n.acceptor.last(), Ballot: Ballot{Member: everyID}})
 	}
 }

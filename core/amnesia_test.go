@@ -14,7 +14,7 @@ func TestAmnesia_AStartAsksUntilItIsAnswered(t *testing.T) {
 	require.NoError(t, err)
 	s := &solo{t: t, n: n, now: 1000, g: soloGenesis()}
 	asked := func() (seats SeatSet) {
-		s.now = max(s.now, n.id.probeAt)
+		s.now = max(s.now, n.identity.probeAt)
 		for _, env := range s.step(Tick{}).Send {
 			if m, ok := env.Msg.(*Probe); ok {
 				require.Equal(t, n.cfg.ProcessID, m.Life)
@@ -30,7 +30,7 @@ func TestAmnesia_AStartAsksUntilItIsAnswered(t *testing.T) {
 	require.Equal(t, SeatSet(0b100), asked())
 	s.hear(2, &Identity{Genesis: s.g, Adopted: 0b111, Life: n.cfg.ProcessID})
 	require.Zero(t, asked())
-	require.Equal(t, Never, n.id.probeAt)
+	require.Equal(t, Never, n.identity.probeAt)
 }
 
 // A node that holds less than it acknowledged votes for nothing any more, also after the

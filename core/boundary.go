@@ -16,50 +16,50 @@ import "math"
 // index, as of the end of the last input.
 type members struct {
 	Membership
-	witnesses SeatSet
-	file      []SeatConfig // the table of seats as the configuration has it
-	departed  Member       // left at the last boundary: as a master it has yet to hand over
-	newest    Instance     // the highest epoch that any node was heard to be in
-	resumed   Ballot       // in which this node stood as the master that chose the boundary
-	reportAt  Instant      // of the next Report
+	witnesses     SeatSet
+	file          []SeatConfig // the table of seats as the configuration has it
+	departed      Member       // left at the last boundary: as a master it has yet to hand over
+	newestEpoch   Instance     // the highest epoch that any node was heard to be in
+	resumedBallot Ballot       // in which this node stood as the master that chose the boundary
+	reportAt      Instant      // of the next Report
 }
 
 // Membership returns the members as far as this node knows what is chosen; none while it is blank.
-func (n *Node) Membership() Membership { return n.mem.Membership }
+func (n *Node) Membership() Membership { return n.members.Membership }
 
 // changing reports whether a change of voters is chosen and not in force yet.
-func (n *Node) changing() bool { return n.loc.chosen.Members.Change.From != 0 }
+func (n *Node) changing() bool { return n.locality.setting.Members.Change.From != 0 }
 
 // boundary is the first instance that the present voters are known not to decide.
 func (n *Node) boundary() Instance {
 	if !n.changing() {
 		return math.MaxUint64
 	}
-	return n.loc.chosen.Members.Change.From
+	return n.locality.setting.Members.Change.From
 }
 
 // proposable is the highest instance that this node may propose: it knows which voters
 // decide that, and they are those that elected it (SWMUT_window3, SWMUT_goeson).
 func (n *Node) proposable() Instance {
-	return min(n.lrn.commit+n.id.genesis.ChangeDelay(), n.boundary()-1)
+	return min(n.learner.commit+n.identity.genesis.ChangeDelay(), n.boundary()-1)
 }
 
 // pastUpdates reports whether all instances before the boundary that could hold an update are
 // chosen. The rest has nothing to prove, so a majority chooses it under every rule: a datacentre
 // that is lost now would block it with no instance left for a waiver.
 func (n *Node) pastUpdates() bool {
-	return n.changing() && n.lrn.commit >= n.loc.chosen.Members.At+n.alpha()
+	return n.changing() && n.learner.commit >= n.locality.setting.Members.At+n.alpha()
 }
 
 // fillToBoundary proposes no-ops for the instances that the old voters have left, in two
 // rounds: the first may need a waiver behind it.
 func (n *Node) fillToBoundary() {
-	if !n.changing() || len(n.pro.again) > 0 || !n.Fits(len(noop)) {
+	if !n.changing() || len(n.proposer.backlog) > 0 || !n.Fits(len(noop)) {
 		return
 	}
 	through := n.proposable()
 	if !n.pastUpdates() {
-		through = min(through, n.loc.chosen.Members.At+n.alpha())
+		through = min(through, n.locality.setting.Members.At+n.alpha())
 	}
 	from := n.nextInstance()
 	var values []Value
@@ -74,18 +74,18 @@ func (n *Node) fillToBoundary() {
 // locality it must know as much: as the next master it could else need a lost datacentre for the first
 // round, and find every instance for a waiver filled by the second.
 func (n *Node) takesNoops(commit Instance) bool {
-	return n.id.genesis.Rule != RuleLocality || n.lrn.commit >= commit || n.pastUpdates()
+	return n.identity.genesis.Rule != RuleLocality || n.learner.commit >= commit || n.pastUpdates()
 }
 
 // followMembership acts on what an input has shown to be chosen, in the same Step: the lease
 // must be void before the commit index leaves this node (SWMUT_lease).
 func (n *Node) followMembership() {
 	n.settleSetting()
-	switch m := &n.loc.chosen.Members; {
-	case n.id.genesis == nil:
-	case m.Epoch != n.mem.Epoch:
+	switch m := &n.locality.setting.Members; {
+	case n.identity.genesis == nil:
+	case m.Epoch != n.members.Epoch:
 		n.crossBoundary()
-	case m.At != n.mem.At:
+	case m.At != n.members.At:
 		n.seatMembers()
 	}
 }
@@ -93,8 +93,8 @@ func (n *Node) followMembership() {
 // settleSetting puts a change in force once all instances before its boundary are known to
 // be chosen. After damage the setting may know more than the commit index.
 func (n *Node) settleSetting() {
-	s := &n.loc.chosen
-	if next := max(n.lrn.commit, s.At) + 1; s.Members.Change.dueAt(next) {
+	s := &n.locality.setting
+	if next := max(n.learner.commit, s.At) + 1; s.Members.Change.dueAt(next) {
 		*s = s.InForce(next)
 	}
 }
@@ -102,7 +102,7 @@ func (n *Node) settleSetting() {
 // crossBoundary leaves the ballot for good and enters the new epoch. A master hands over:
 // to itself, if it stays.
 func (n *Node) crossBoundary() {
-	if n.pro.role != RoleMaster {
+	if n.proposer.role != RoleMaster {
 		n.stepDown()
 		n.enterEpoch()
 		return
@@ -110,36 +110,36 @@ func (n *Node) crossBoundary() {
 	if to := n.nextLeader(); to != n.cfg.Self {
 		n.resign(to)
 		n.enterEpoch()
-		n.sayFarewell()
+		n.sendRelease()
 		return
 	}
-	n.noticeCommit()
+	n.sendCommitNotice()
 	n.stepDown()
 	n.enterEpoch()
-	if n.able() {
-		n.standNow()
-		n.mem.resumed = n.pro.ballot
+	if n.readyToLead() {
+		n.campaignNow()
+		n.members.resumedBallot = n.proposer.ballot
 	}
 }
 
 // nextLeader is the new voter that should stand first: this master, unless it leaves or was told
 // to hand over; else the fit one that holds most; else any that may lead.
 func (n *Node) nextLeader() Seat {
-	best, anybody, hand := NoSeat, n.cfg.Self, &n.pro.hand
-	for _, v := range n.loc.chosen.Members.Voters {
+	best, anybody, hand := NoSeat, n.cfg.Self, &n.proposer.handOver
+	for _, v := range n.locality.setting.Members.Voters {
 		switch seat := n.SeatOf(v.Name); {
 		case seat == n.cfg.Self || seat == NoSeat || !n.mayLead(v):
-		case n.unfit(seat) != "" || hand.on && hand.to != NoSeat && hand.to != seat:
-			if anybody == n.cfg.Self || v.ID == n.loc.chosen.Members.LastID {
+		case n.whyNotSuccessor(seat) != "" || hand.active && hand.target != NoSeat && hand.target != seat:
+			if anybody == n.cfg.Self || v.ID == n.locality.setting.Members.LastID {
 				anybody = seat
 			}
-		case best == NoSeat || n.pro.heirs[seat].through > n.pro.heirs[best].through:
+		case best == NoSeat || n.proposer.progress[seat].match > n.proposer.progress[best].match:
 			best = seat
 		}
 	}
-	self := n.loc.chosen.Members.Voter(n.NameOf(n.cfg.Self))
-	switch stays := self != nil && self.ID == n.id.member; {
-	case stays && (!hand.on || best == NoSeat):
+	self := n.locality.setting.Members.Voter(n.NameOf(n.cfg.Self))
+	switch stays := self != nil && self.ID == n.identity.member; {
+	case stays && (!hand.active || best == NoSeat):
 		return n.cfg.Self
 	case best != NoSeat:
 		return best
@@ -151,26 +151,26 @@ func (n *Node) nextLeader() Seat {
 // enterEpoch makes the new voters the ones that count, and tells old and new ones: those that
 // lack the last instances fetch them, and a candidate that spoke too early speaks again.
 func (n *Node) enterEpoch() {
-	old, oldSeats, oldID := n.mem.Membership, n.id.voters, n.id.member
+	old, oldSeats, oldID := n.members.Membership, n.identity.voters, n.identity.member
 	n.seatMembers()
-	n.mem.departed = Member{}
+	n.members.departed = Member{}
 	for _, v := range old.Voters {
-		if now := n.mem.Voter(v.Name); now == nil || now.ID != v.ID {
-			n.mem.departed = v
+		if now := n.members.Voter(v.Name); now == nil || now.ID != v.ID {
+			n.members.departed = v
 			n.forgetVoter(n.SeatOf(v.Name))
 		}
 	}
-	n.pro.role = n.restingRole()
-	if n.id.member != oldID {
-		n.takeMemberID()
+	n.proposer.role = n.restingRole()
+	if n.identity.member != oldID {
+		n.onNewMemberID()
 	}
-	n.id.probeAt = n.now // a new voter may be the only one to know what this disk has forgotten
+	n.identity.probeAt = n.now // a new voter may be the only one to know what this disk has forgotten
 	n.everybodyAdopted()
-	n.judgeAnew()
-	n.save()
-	n.trace(Event{Action: ActSwitch, Instance: n.mem.Epoch})
-	if n.mem.Epoch >= n.mem.newest { // else it only passes through history
-		n.report(oldSeats | n.id.voters)
+	n.endDoubtIfAlone()
+	n.saveHardState()
+	n.trace(Event{Action: ActSwitch, Instance: n.members.Epoch})
+	if n.members.Epoch >= n.members.newestEpoch { // else it only passes through history
+		n.sendReport(oldSeats | n.identity.voters)
 	}
 }
 
@@ -180,38 +180,38 @@ func (n *Node) forgetVoter(seat Seat) {
 	if seat == NoSeat || seat == n.cfg.Self {
 		return
 	}
-	p := &n.lrn.peers[seat]
+	p := &n.learner.peers[seat]
 	p.acked, p.vote, p.applicant = Acknowledged{}, heardVote{}, applicant{}
-	n.forgetMarksOf(seat)
+	n.forgetDigestsOf(seat)
 }
 
-// takeMemberID begins this node's life under another member id, or as a learner.
-func (n *Node) takeMemberID() {
-	n.id.answered = 0
-	n.standAfter(n.now, n.cfg.LeasePeriod/4+n.jitter()) // the master's successor goes first
-	if n.lrn.commit >= n.lrn.wanted && !n.lrn.rebuilding {
-		n.lrn.fetchUntil = Never
+// onNewMemberID begins this node's life under another member id, or as a learner.
+func (n *Node) onNewMemberID() {
+	n.identity.answered = 0
+	n.campaignAfter(n.now, n.cfg.LeasePeriod/4+n.jitter()) // the master's successor goes first
+	if n.learner.commit >= n.learner.fetchThrough && !n.learner.rebuilding {
+		n.learner.fetchDeadline = Never
 	}
 }
 
 // entering reports whether a chosen change gives this disk a vote.
 func (n *Node) entering() bool {
-	return n.loc.chosen.Members.Change.In.Incarnation == n.cfg.Incarnation
+	return n.locality.setting.Members.Change.In.Incarnation == n.cfg.Incarnation
 }
 
 // hearOfEpoch learns from a node that is beyond a boundary, be it a stranger: all voters that this
 // node knows may be gone. A master that serves knows better, for its lease ends before that.
 func (n *Node) hearOfEpoch(env *Envelope) {
-	if env.Epoch <= n.mem.Epoch || !n.knowsUs(env) || n.now < n.LeaseEnd() {
+	if env.Epoch <= n.members.Epoch || !n.knowsThisDisk(env) || n.now < n.LeaseEnd() {
 		return
 	}
-	p, chosen := &n.lrn.peers[env.From], env.Epoch-1
+	p, chosen := &n.learner.peers[env.From], env.Epoch-1
 	p.incarnation, p.epoch = env.FromInc, env.Epoch
-	news := env.Epoch > n.mem.newest
-	n.mem.newest = max(n.mem.newest, env.Epoch)
+	news := env.Epoch > n.members.newestEpoch
+	n.members.newestEpoch = max(n.members.newestEpoch, env.Epoch)
 	switch {
-	case chosen <= n.lrn.commit:
-	case n.pro.role == RoleMaster:
+	case chosen <= n.learner.commit:
+	case n.proposer.role == RoleMaster:
 		n.onHigherCommit(env.From, chosen)
 	case news:
 		n.fetchNow(env.From, chosen)
@@ -221,4 +221,4 @@ func (n *Node) hearOfEpoch(env *Envelope) {
 }
 
 // ahead reports whether a seat was heard to be in a later epoch.
-func (n *Node) ahead(seat Seat) bool { return n.lrn.peers[seat].epoch > n.mem.Epoch }
+func (n *Node) ahead(seat Seat) bool { return n.learner.peers[seat].epoch > n.members.Epoch }

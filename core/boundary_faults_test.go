@@ -63,9 +63,9 @@ func TestAmnesia_VotersFromBehindABoundaryAreAskedToo(t *testing.T) {
 	d := c.boot("d", "a d")
 	c.must(VerbAdd, "d", "")
 	c.run(testLease)
-	d.node.remember(d.node.SeatOf(h.name()), Ballot{Round: 50, Member: 4}, 0)
+	d.node.recordAcknowledged(d.node.SeatOf(h.name()), Ballot{Round: 50, Member: 4}, 0)
 	for _, other := range c.hosts[:3] {
-		other.node.lrn.peers[h.cfg.Self].acked = Acknowledged{}
+		other.node.learner.peers[h.cfg.Self].acked = Acknowledged{}
 	}
 	c.lose(func(m Message) bool { return m.Kind() == KindEntries })
 	rollBack()
@@ -87,15 +87,15 @@ func TestAddress_ANewMasterBringsNoOldOneBack(t *testing.T) {
 	c.step(m, HandOver{To: next.cfg.Self})
 	c.run(testLease)
 	require.Same(t, next, c.master())
-	require.Equal(t, "third", next.node.mem.Voter(moves.name()).Address)
+	require.Equal(t, "third", next.node.members.Voter(moves.name()).Address)
 }
 
 // Each new id would be void at once, and the cluster would change its voters for ever.
 func TestReadmission_NotUnderAnIDThatIsVoidAlready(t *testing.T) {
 	c := founded(t, "a b c")
 	h := c.followers()[0]
-	h.node.acc.voidID = math.MaxUint32
+	h.node.acceptor.voidID = math.MaxUint32
 	c.run(6 * testLease)
-	require.Zero(t, c.elect().node.mem.Epoch)
+	require.Zero(t, c.elect().node.members.Epoch)
 	require.Contains(t, c.elect().node.Joining()[h.name()], "empty directories")
 }

@@ -12,7 +12,7 @@ import (
 // untilChosen gives an order, and returns the master as soon as it has chosen the change.
 func (c *cluster) untilChosen(o Order) *host {
 	m := c.elect()
-	c.order(o, func() bool { return m.node.changing() || m.node.mem.Joining != "" || m.node.inFlight(KindMembers) })
+	c.order(o, func() bool { return m.node.changing() || m.node.members.Joining != "" || m.node.inFlight(KindMembers) })
 	c.until("the change", 5*testLease, m.node.changing)
 	return m
 }
@@ -20,14 +20,14 @@ func (c *cluster) untilChosen(o Order) *host {
 func TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt(t *testing.T) {
 	c := founded(t, "a b c")
 	m := c.untilChosen(orderOf(VerbRemove, c.followers()[0].name(), "")).node
-	last, b := m.mem.At+m.reach(KindLocality)-1, m.Ballot()
+	last, b := m.members.At+m.acceptWindow(KindLocality)-1, m.Ballot()
 	c.until("the last instance of the old voters", testLease, func() bool {
 		if m.Commit() < last {
-			require.Len(t, m.mem.Voters, 3, "a master that doesn't know of the change may propose up to here")
+			require.Len(t, m.members.Voters, 3, "a master that doesn't know of the change may propose up to here")
 		}
 		return m.Commit() >= last
 	})
-	require.Len(t, m.mem.Voters, 2)
+	require.Len(t, m.members.Voters, 2)
 	require.Zero(t, m.LeaseEnd())
 	require.Equal(t, RoleCandidate, m.Role())
 	require.True(t, b.Less(m.Ballot()))
@@ -164,6 +164,6 @@ func randomChanges(t *testing.T, r *rand.Rand) {
 	c.run(10 * testLease)
 	c.update()
 	m := c.elect().node
-	require.Empty(t, m.mem.Joining, m.Joining())
+	require.Empty(t, m.members.Joining, m.Joining())
 	c.until("all nodes catching up", 5*testLease, c.settled(m.Commit()))
 }

@@ -40,7 +40,7 @@ func newSolo(t *testing.T, r Restored) *solo {
 	r.Genesis, r.Adopted = g, 0b111
 	n, err := New(soloConfig(), r, 1000)
 	require.NoError(t, err)
-	n.id.answered = 0b111 // its start is long ago
+	n.identity.answered = 0b111 // its start is long ago
 	return &solo{t: t, n: n, now: 1000, g: g}
 }
 
@@ -55,7 +55,7 @@ func (s *solo) hear(from Seat, m Message) *Effects {
 		FromInc: Incarnation{byte(from + 1)}, ToInc: Incarnation{1}, Msg: m}})
 }
 
-func (s *solo) synced() *Effects { return s.step(Durable{Through: s.n.log.position}) }
+func (s *solo) synced() *Effects { return s.step(Durable{Through: s.n.log.lastPosition}) }
 
 func (s *solo) wait(d time.Duration) *Effects {
 	s.now = s.now.Add(d)
@@ -113,7 +113,7 @@ func TestPromise_WaitsForTheSyncAlsoWhenRepeated(t *testing.T) {
 		s.hear(1, &Prepare{B: b1, From: 1})
 		require.Nil(t, sent[*Promise](s.eff.Send))
 		require.NotNil(t, sent[*Promise](s.eff.SendAfterSync))
-		require.Equal(t, s.n.log.position, s.eff.Position)
+		require.Equal(t, s.n.log.lastPosition, s.eff.Position)
 	}
 	require.Equal(t, Position(1), s.eff.Position)
 }
@@ -155,7 +155,7 @@ func TestAccept_ReplacesOneEntryAndLeavesLaterOnesAlone(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1},
 		Entries: []Entry{{1, b1, val("x")}, {2, b1, val("y")}, {3, b1, val("z")}}})
 	s.hear(2, &Accept{B: b2, First: 1, From: 2, Values: []Value{val("new")}})
-	require.Equal(t, []Entry{{1, b1, val("x")}, {2, b2, val("new")}, {3, b1, val("z")}}, s.n.acc.suffix(1))
+	require.Equal(t, []Entry{{1, b1, val("x")}, {2, b2, val("new")}, {3, b1, val("z")}}, s.n.acceptor.suffix(1))
 	// The vote covers nothing: instance 1 isn't held in this ballot.
 	require.Nil(t, sent[*Accepted](s.eff.SendAfterSync))
 	s.hear(2, &Accept{B: b2, First: 1, From: 1, Values: []Value{val("one")}})
@@ -286,7 +286,7 @@ func TestLift_WaitsWhileTheHigherBallotsOwnerProposes(t *testing.T) {
 		renew()
 	}
 	require.Equal(t, RoleAsking, s.n.Role())
-	require.Less(t, high.Round, s.n.els.ask.Round)
+	require.Less(t, high.Round, s.n.election.preVoteBallot.Round)
 }
 
 func TestGiveUp_StaysAwayForTwoPeriods(t *testing.T) {
@@ -360,7 +360,7 @@ func TestLease_CountsFromTheRequestAndOfOneRound(t *testing.T) {
 	s.hear(1, &Accepted{B: b, Through: 1})
 	s.synced()
 	s.step(Applied{Through: 1})
-	start := s.n.lse.rounds[1].sentAt
+	start := s.n.lease.rounds[1].sentAt
 	s.wait(testLease / 5)
 	h := sent[*Heartbeat](s.eff.Send)
 	require.Equal(t, uint64(2), h.Round)

@@ -137,7 +137,7 @@ func (c *cluster) step(h *host, in Input) {
 	}
 	if len(eff.SendAfterSync) > 0 {
 		envs := append([]Envelope(nil), eff.SendAfterSync...)
-		if h.node.log.has(eff.Position) {
+		if h.node.log.isDurable(eff.Position) {
 			for _, env := range envs {
 				c.send(h, env)
 			}
@@ -309,7 +309,7 @@ func (c *cluster) until(what string, d time.Duration, done func() bool) {
 	c.runUntil(c.now.Add(d), done)
 	if !done() {
 		for _, h := range c.hosts {
-			c.t.Logf("%v wants %d heard %d missing %v", h.node, h.node.lrn.wanted, h.node.els.heard, h.node.Missing())
+			c.t.Logf("%v wants %d heard %d missing %v", h.node, h.node.learner.fetchThrough, h.node.election.highestRound, h.node.Missing())
 		}
 		c.t.Fatalf("%s did not happen within %v", what, d)
 	}

@@ -112,11 +112,11 @@ func appendMessage(dst []byte, msg Message) []byte {
 	case *Heartbeat:
 		dst = appendUint64(appendUint64(appendBallot(dst, m.B), m.Round), uint64(m.Period))
 		dst = appendUint64(appendUint64(appendUint64(dst, uint64(m.First)), uint64(m.Commit)), uint64(m.Last))
-		return appendReports(dst, m.Marks)
+		return appendDigestReports(dst, m.Marks)
 	case *HeartbeatReply:
 		dst = appendBool(appendUint64(appendBallot(dst, m.B), m.Round), m.Granted)
 		dst = appendUint64(appendUint64(appendBallot(dst, m.Promised), uint64(m.Last)), uint64(m.Commit))
-		return appendMarks(appendBool(appendBool(appendBool(dst, m.Fit), m.Wants), m.Lags), m.Marks)
+		return appendDigests(appendBool(appendBool(appendBool(dst, m.Fit), m.Wants), m.Lags), m.Marks)
 	case *Fetch:
 		return appendUint64(appendUint64(dst, uint64(m.From)), uint64(m.Through))
 	case *Entries:
@@ -127,9 +127,9 @@ func appendMessage(dst []byte, msg Message) []byte {
 		return appendUint64(appendBallot(dst, m.B), uint64(m.Commit))
 	case *Report:
 		dst = appendBool(appendBool(appendMemberID(appendUint64(dst, uint64(m.Applied)), m.VoidID), m.Damaged), m.MayLead)
-		return appendMarks(appendString(dst, m.Address), m.Marks)
+		return appendDigests(appendString(dst, m.Address), m.Marks)
 	case *ReportReply:
-		return appendMarks(appendUint64(dst, uint64(m.Commit)), m.Marks)
+		return appendDigests(appendUint64(dst, uint64(m.Commit)), m.Marks)
 	case *SnapshotOffer, *SnapshotFetch, *SnapshotChunk:
 		return appendSnapshot(dst, msg)
 	default:
@@ -163,11 +163,11 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 		return &Chosen{B: d.ballot(), Commit: d.instance()}
 	case KindHeartbeat:
 		return &Heartbeat{B: d.ballot(), Round: d.U64(), Period: time.Duration(d.U64()),
-			First: d.instance(), Commit: d.instance(), Last: d.instance(), Marks: d.reports()}
+			First: d.instance(), Commit: d.instance(), Last: d.instance(), Marks: d.digestReports()}
 	case KindHeartbeatReply:
 		return &HeartbeatReply{B: d.ballot(), Round: d.U64(), Granted: d.Bool(),
 			Promised: d.ballot(), Last: d.instance(), Commit: d.instance(),
-			Fit: d.Bool(), Wants: d.Bool(), Lags: d.Bool(), Marks: d.marks()}
+			Fit: d.Bool(), Wants: d.Bool(), Lags: d.Bool(), Marks: d.digests()}
 	case KindFetch:
 		return &Fetch{From: d.instance(), Through: d.instance()}
 	case KindEntries:
@@ -177,11 +177,11 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 	case KindStandNow:
 		return &StandNow{B: d.ballot(), Commit: d.instance()}
 	case KindReport:
-		m := &Report{Applied: d.instance(), VoidID: MemberID(d.U32()), Damaged: d.Bool(), MayLead: d.Bool(), Address: d.Text(), Marks: d.marks()}
+		m := &Report{Applied: d.instance(), VoidID: MemberID(d.U32()), Damaged: d.Bool(), MayLead: d.Bool(), Address: d.Text(), Marks: d.digests()}
 		d.Failed = d.Failed || len(m.Address) > MaxAddressBytes
 		return m
 	case KindReportReply:
-		return &ReportReply{Commit: d.instance(), Marks: d.marks()}
+		return &ReportReply{Commit: d.instance(), Marks: d.digests()}
 	case KindSnapshotOffer, KindSnapshotFetch, KindSnapshotChunk:
 		return decodeSnapshot(d, kind)
 	default:

@@ -48,58 +48,58 @@ func (d *decoder) bounded(limit int) []byte {
 	return d.Take(int(n))
 }
 
-// maxMarks bounds the marks of one message.
-const maxMarks = 64
+// maxDigests bounds the marks of one message.
+const maxDigests = 64
 
-func appendMarks(dst []byte, marks []Mark) []byte {
+func appendDigests(dst []byte, marks []Mark) []byte {
 	dst = append(dst, byte(len(marks)))
 	for i := range marks {
-		dst = appendMark(dst, &marks[i])
+		dst = appendDigest(dst, &marks[i])
 	}
 	return dst
 }
 
-func appendMark(dst []byte, m *Mark) []byte {
+func appendDigest(dst []byte, m *Mark) []byte {
 	dst = append(appendUint64(dst, uint64(m.Instance)), byte(m.Kind))
 	return append(dst, m.Sum[:]...)
 }
 
-func appendReports(dst []byte, marks []MarkReport) []byte {
+func appendDigestReports(dst []byte, marks []MarkReport) []byte {
 	dst = append(dst, byte(len(marks)))
 	for i := range marks {
-		dst = binary.LittleEndian.AppendUint64(appendMark(dst, &marks[i].Mark), uint64(marks[i].Agree))
+		dst = binary.LittleEndian.AppendUint64(appendDigest(dst, &marks[i].Mark), uint64(marks[i].Agree))
 	}
 	return dst
 }
 
-func (d *decoder) mark() (m Mark) {
+func (d *decoder) digest() (m Mark) {
 	m.Instance, m.Kind = d.instance(), MarkKind(d.U8())
 	copy(m.Sum[:], d.Take(len(m.Sum)))
 	return m
 }
 
-func (d *decoder) marks() []Mark {
+func (d *decoder) digests() []Mark {
 	n := int(d.U8())
-	if n > maxMarks {
+	if n > maxDigests {
 		d.Failed = true
 		return nil
 	}
 	var marks []Mark
 	for range n {
-		marks = append(marks, d.mark())
+		marks = append(marks, d.digest())
 	}
 	return marks
 }
 
-func (d *decoder) reports() []MarkReport {
+func (d *decoder) digestReports() []MarkReport {
 	n := int(d.U8())
-	if n > maxMarks {
+	if n > maxDigests {
 		d.Failed = true
 		return nil
 	}
 	var marks []MarkReport
 	for range n {
-		marks = append(marks, MarkReport{Mark: d.mark(), Agree: SeatSet(d.U64())})
+		marks = append(marks, MarkReport{Mark: d.digest(), Agree: SeatSet(d.U64())})
 	}
 	return marks
 }

@@ -77,7 +77,7 @@ func TestConversations(t *testing.T) {
 				c.crash(int(c.elect().cfg.Self))
 				c.elect()
 				c.restart(0)
-				c.until("it is ready", 10*time.Second, func() bool { return c.hosts[0].node.els.fit.since != Never })
+				c.until("it is ready", 10*time.Second, func() bool { return c.hosts[0].node.election.readiness.readySince != Never })
 				c.run(900 * time.Millisecond)
 			})
 			c.until("it leads", 5*time.Second, func() bool { return c.master() == c.hosts[0] })

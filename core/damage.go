@@ -14,18 +14,18 @@ package core
 type damage struct {
 	// unknown are the entries known to be gone. Not empty: this node votes for nothing.
 	unknown []Unknown
-	// reach: entries through this instance were accepted here.
-	reach Instance
-	// vague: and maybe later ones, in a batch of which nobody knows what it held. That stays
+	// lastAccepted: entries through this instance were accepted here.
+	lastAccepted Instance
+	// extentUnknown: and maybe later ones, in a batch of which nobody knows what it held. That stays
 	// until this process ends: what it acknowledged may be more than it ever holds again.
-	vague bool
-	// unsure: no barrier in a ballot above ballot has shown yet that they don't matter.
-	unsure bool
-	ballot Ballot // the promise when the node started
-	// above is the commit index then: everything above it is learned again.
-	above Instance
-	// since is when this node last learned something, or asked for a barrier, or started.
-	since Instant
+	extentUnknown bool
+	// needsBarrier: no barrier in a ballot above ballot has shown yet that they don't matter.
+	needsBarrier    bool
+	promisedAtStart Ballot // the promise when the node started
+	// commitAtStart is the commit index then: everything above it is learned again.
+	commitAtStart Instance
+	// progressAt is when this node last learned something, or asked for a barrier, or started.
+	progressAt Instant
 }
 
 func (d *damage) any() bool { return len(d.unknown) > 0 }
@@ -34,46 +34,48 @@ func (n *Node) restoreDamage(r Restored) {
 	if len(r.Unknown) == 0 {
 		return
 	}
-	a := &n.acc
-	a.damage = damage{unknown: r.Unknown, reach: max(r.Reach, a.last()), ballot: a.promised, above: r.Commit, since: n.now}
+	a := &n.acceptor
+	a.damage = damage{unknown: r.Unknown, lastAccepted: max(r.Reach, a.last()), promisedAtStart: a.promised, commitAtStart: r.Commit, progressAt: n.now}
 	for _, u := range r.Unknown {
-		a.damage.reach = max(a.damage.reach, u.Instance)
-		a.damage.vague = a.damage.vague || (n.id.member != 0 || !r.Promised.IsZero()) && a.promised.Less(u.Ballot)
+		a.damage.lastAccepted = max(a.damage.lastAccepted, u.Instance)
+		a.damage.extentUnknown = a.damage.extentUnknown || (n.identity.member != 0 || !r.Promised.IsZero()) && a.promised.Less(u.Ballot)
 	}
-	a.damage.unsure = a.damage.vague
+	a.damage.needsBarrier = a.damage.extentUnknown
 }
 
-// passed takes in that a barrier is chosen.
-func (d *damage) passed(barrier Ballot) { d.unsure = d.unsure && !d.ballot.Less(barrier) }
+// onBarrier takes in that a barrier is chosen.
+func (d *damage) onBarrier(barrier Ballot) {
+	d.needsBarrier = d.needsBarrier && !d.promisedAtStart.Less(barrier)
+}
 
 // heal ends the damage once everything that may have been accepted here is known to be
 // chosen. The log is told, or the next start would find the old damage.
 func (n *Node) heal() {
-	d := &n.acc.damage
+	d := &n.acceptor.damage
 	if !d.any() {
 		return
 	}
-	if d.since = n.now; n.lrn.commit < d.reach || d.unsure {
+	if d.progressAt = n.now; n.learner.commit < d.lastAccepted || d.needsBarrier {
 		return
 	}
-	n.append(Record{Kind: RecordHealed, Instance: d.above})
-	*d = damage{vague: d.vague}
-	for _, seat := range n.id.others {
+	n.append(Record{Kind: RecordHealed, Instance: d.commitAtStart})
+	*d = damage{extentUnknown: d.extentUnknown}
+	for _, seat := range n.identity.otherVoters {
 		n.tellVote(seat)
 	}
-	n.standAfter(n.now, n.jitter())
+	n.campaignAfter(n.now, n.jitter())
 }
 
 // seekBarrier is for a damaged voter that has learned all there is, and it isn't enough: the
 // cluster is quiet. Each lease period it promises a ballot that nobody has used. A master
 // raises its own over that, and so proposes a barrier, one instance further.
 func (n *Node) seekBarrier() {
-	if d := &n.acc.damage; d.any() && n.now >= d.since.Add(n.cfg.LeasePeriod) {
-		d.since = n.now
+	if d := &n.acceptor.damage; d.any() && n.now >= d.progressAt.Add(n.cfg.LeasePeriod) {
+		d.progressAt = n.now
 		b := n.nextBallot()
 		n.promise(b)
-		n.pro.role, n.pro.ballot = RoleCandidate, b
-		n.trace(Event{Action: ActStart, Ballot: b, Instance: n.lrn.commit + 1})
+		n.proposer.role, n.proposer.ballot = RoleCandidate, b
+		n.trace(Event{Action: ActStart, Ballot: b, Instance: n.learner.commit + 1})
 		n.leaveBallot() // it is nobody's: this node asks for no votes
 	}
 }

@@ -4,17 +4,17 @@ package core
 // then one handler per kind.
 func (n *Node) onDeliver(env *Envelope) {
 	if env.To != n.cfg.Self || int(env.From) >= len(n.cfg.Seats) || env.From == n.cfg.Self || env.Msg == nil {
-		n.refuse("wrong seat")
+		n.countRefusal("wrong seat")
 		return
 	}
 	if n.detectFork(env); n.Forked() {
-		n.refuse(RefusedHistory)
+		n.countRefusal(RefusedHistory)
 		return
 	}
 	n.heardVersion(env)
 	n.noteVote(env)
 	if !env.ToInc.IsZero() && env.ToInc != n.cfg.Incarnation {
-		n.refuse("addressed to an earlier incarnation")
+		n.countRefusal("addressed to an earlier incarnation")
 		n.hearOfMaster(env)
 		n.answerIdentity(env)
 		return
@@ -27,20 +27,20 @@ func (n *Node) onDeliver(env *Envelope) {
 func (n *Node) dispatch(env *Envelope) {
 	switch m := env.Msg.(type) {
 	case *Report:
-		if n.knowsUs(env) {
+		if n.knowsThisDisk(env) {
 			n.onReport(env, m)
 		} else {
 			n.answerIdentity(env)
 		}
 	case *ReportReply:
-		if n.knowsUs(env) && (n.fromVoter(env) || env.Epoch > n.mem.Epoch) {
+		if n.knowsThisDisk(env) && (n.fromVoter(env) || env.Epoch > n.members.Epoch) {
 			n.onReportReply(env.From, m)
 		}
 	case *Probe:
-		n.lrn.peers[env.From].incarnation = env.FromInc
+		n.learner.peers[env.From].incarnation = env.FromInc
 		n.answerIdentity(env)
 	case *Identity:
-		if n.meant(env) {
+		if n.addressedToThisDisk(env) {
 			n.onIdentity(env, m)
 		}
 	case *Fetch:
@@ -52,48 +52,48 @@ func (n *Node) dispatch(env *Envelope) {
 			n.relay(env)
 		}
 	case *SnapshotChunk:
-		if n.sameCluster(env) && n.meant(env) {
+		if n.sameCluster(env) && n.addressedToThisDisk(env) {
 			n.relay(env)
 		}
 	default:
-		if n.fromMember(env) && n.expected(env) && n.inReach(env.From, env.Msg) {
+		if n.fromMember(env) && n.fitsRoleAndBallot(env) && n.ballotPlausible(env.From, env.Msg) {
 			n.onMemberMessage(env)
 		}
 	}
 }
 
 func (n *Node) sameCluster(env *Envelope) bool {
-	if n.id.genesis == nil || env.Cluster != n.id.genesis.Cluster {
-		n.refuse("another cluster incarnation")
+	if n.identity.genesis == nil || env.Cluster != n.identity.genesis.Cluster {
+		n.countRefusal("another cluster incarnation")
 		return false
 	}
 	return true
 }
 
-// meant says whether a message names this node's present incarnation. Whatever can change
+// addressedToThisDisk says whether a message names this node's present incarnation. Whatever can change
 // the disk of a node that shares no membership with its peers yet must: it answers what
 // this very disk asked, which a stranger can't know of, nor a peer of an earlier time.
-func (n *Node) meant(env *Envelope) bool {
+func (n *Node) addressedToThisDisk(env *Envelope) bool {
 	if env.ToInc != n.cfg.Incarnation {
-		n.refuse("addressed to no incarnation")
+		n.countRefusal("addressed to no incarnation")
 		return false
 	}
 	return true
 }
 
-// knowsUs reports whether a message is of this cluster and speaks to this very disk.
-func (n *Node) knowsUs(env *Envelope) bool {
-	return n.id.genesis != nil && env.Cluster == n.id.genesis.Cluster && env.ToInc == n.cfg.Incarnation
+// knowsThisDisk reports whether a message is of this cluster and speaks to this very disk.
+func (n *Node) knowsThisDisk(env *Envelope) bool {
+	return n.identity.genesis != nil && env.Cluster == n.identity.genesis.Cluster && env.ToInc == n.cfg.Incarnation
 }
 
 // fromMember checks that the sender may say this to this very disk. Others hear who this node is,
 // and in which epoch.
 func (n *Node) fromMember(env *Envelope) bool {
-	if n.knowsUs(env) && n.maySay(env) {
+	if n.knowsThisDisk(env) && n.maySay(env) {
 		return true
 	}
-	if !n.knowsUs(env) || env.Epoch == n.mem.Epoch { // around a boundary it is everyday life
-		n.refuse("sender is no member")
+	if !n.knowsThisDisk(env) || env.Epoch == n.members.Epoch { // around a boundary it is everyday life
+		n.countRefusal("sender is no member")
 	}
 	n.answerIdentity(env)
 	return false
@@ -108,20 +108,20 @@ func (n *Node) maySay(env *Envelope) bool {
 	case *Release:
 		return n.senderID(env) != 0
 	case *StandNow:
-		return n.senderID(env) != 0 && env.Epoch == n.mem.Epoch
+		return n.senderID(env) != 0 && env.Epoch == n.members.Epoch
 	default:
-		return n.fromVoter(env) && env.Epoch == n.mem.Epoch
+		return n.fromVoter(env) && env.Epoch == n.members.Epoch
 	}
 }
 
 // wasAsked reports whether this node has asked the sender for entries, and still lacks some.
 func (n *Node) wasAsked(env *Envelope) bool {
-	return !env.FromInc.IsZero() && n.lrn.peers[env.From].asked == env.FromInc && n.lrn.commit < n.lrn.wanted
+	return !env.FromInc.IsZero() && n.learner.peers[env.From].fetchedFrom == env.FromInc && n.learner.commit < n.learner.fetchThrough
 }
 
 // senderID is the member id of a voter, or of the one that left at the last boundary; else 0.
 func (n *Node) senderID(env *Envelope) MemberID {
-	switch gone := &n.mem.departed; {
+	switch gone := &n.members.departed; {
 	case n.fromVoter(env):
 		return n.voter(env.From).ID
 	case gone.Incarnation == env.FromInc && gone.Name == n.NameOf(env.From):
@@ -148,12 +148,12 @@ var expects = map[MessageKind][]Role{
 	KindHeartbeatReply: {RoleMaster},
 }
 
-// expected checks the role and, for messages about a ballot, who owns it.
-func (n *Node) expected(env *Envelope) bool {
+// fitsRoleAndBallot checks the role and, for messages about a ballot, who owns it.
+func (n *Node) fitsRoleAndBallot(env *Envelope) bool {
 	if roles, limited := expects[env.Msg.Kind()]; limited {
 		ok := false
 		for _, r := range roles {
-			ok = ok || r == n.pro.role
+			ok = ok || r == n.proposer.role
 		}
 		if !ok {
 			return false // late answers to an earlier role are everyday life
@@ -163,8 +163,8 @@ func (n *Node) expected(env *Envelope) bool {
 	switch {
 	case owner.IsZero():
 		return true
-	case mine && owner.Member != n.id.member, !mine && owner.Member != n.senderID(env):
-		n.refuse("ballot of somebody else")
+	case mine && owner.Member != n.identity.member, !mine && owner.Member != n.senderID(env):
+		n.countRefusal("ballot of somebody else")
 		return false
 	default:
 		return true
@@ -210,7 +210,7 @@ func (n *Node) onMemberMessage(env *Envelope) {
 	from := env.From
 	switch m := env.Msg.(type) {
 	case *Ask:
-		n.onAsk(from, m)
+		n.onPreVote(from, m)
 	case *Prepare:
 		n.heardProposer(m.B)
 		n.onPrepare(from, m)
@@ -221,7 +221,7 @@ func (n *Node) onMemberMessage(env *Envelope) {
 		n.heardProposer(m.B)
 		n.onHeartbeat(from, m)
 	case *AskYes:
-		n.onAskYes(from, m)
+		n.onPreVoteGranted(from, m)
 	case *Promise:
 		n.onPromise(from, m)
 	case *Behind:
@@ -229,15 +229,15 @@ func (n *Node) onMemberMessage(env *Envelope) {
 	case *Nack:
 		n.onNack(from, m)
 	case *Accepted:
-		if m.B == n.pro.ballot {
+		if m.B == n.proposer.ballot {
 			n.onAccepted(from, m)
 		}
 	case *Chosen:
-		if m.B == n.pro.ballot && m.Commit > n.lrn.commit {
+		if m.B == n.proposer.ballot && m.Commit > n.learner.commit {
 			n.onHigherCommit(from, m.Commit)
 		}
 	case *HeartbeatReply:
-		if m.B == n.pro.ballot {
+		if m.B == n.proposer.ballot {
 			n.onHeartbeatReply(from, m)
 		}
 	case *Entries:
@@ -247,7 +247,7 @@ func (n *Node) onMemberMessage(env *Envelope) {
 	case *Release:
 		n.onRelease(from, m)
 	case *StandNow:
-		n.onStandNow(from, m)
+		n.onTimeoutNow(from, m)
 	default:
 		assertf("no handler for message %T", m)
 	}
@@ -255,7 +255,7 @@ func (n *Node) onMemberMessage(env *Envelope) {
 
 // envelope addresses a message to a seat.
 func (n *Node) envelope(to Seat, msg Message) Envelope {
-	return Envelope{From: n.cfg.Self, To: to, Cluster: n.Cluster(), FromInc: n.cfg.Incarnation, ToInc: n.addressee(to, msg), Epoch: n.mem.Epoch, Msg: msg}
+	return Envelope{From: n.cfg.Self, To: to, Cluster: n.Cluster(), FromInc: n.cfg.Incarnation, ToInc: n.addressee(to, msg), Epoch: n.members.Epoch, Msg: msg}
 }
 
 // addressee is the disk that votes in a seat, else the one that last spoke from there. A node
@@ -268,7 +268,7 @@ func (n *Node) addressee(to Seat, msg Message) Incarnation {
 	case msg.Kind() == KindProbe:
 		return Incarnation{} // "who are you?" is asked of whoever is there
 	}
-	return n.lrn.peers[to].incarnation
+	return n.learner.peers[to].incarnation
 }
 
 // learns reports whether a message is one by which a node catches up.
@@ -278,17 +278,17 @@ func learns(msg Message) bool {
 
 // send lets a message leave at once.
 func (n *Node) send(to Seat, msg Message) {
-	n.eff.Send = append(n.eff.Send, n.envelope(to, msg))
+	n.effects.Send = append(n.effects.Send, n.envelope(to, msg))
 }
 
 // sendAfterSync lets a message leave when everything appended so far is durable.
 func (n *Node) sendAfterSync(to Seat, msg Message) {
-	n.eff.SendAfterSync = append(n.eff.SendAfterSync, n.envelope(to, msg))
+	n.effects.SendAfterSync = append(n.effects.SendAfterSync, n.envelope(to, msg))
 }
 
 // broadcast sends to every other voter at once.
 func (n *Node) broadcast(msg Message) {
-	for _, seat := range n.id.others {
+	for _, seat := range n.identity.otherVoters {
 		n.send(seat, msg)
 	}
 }
@@ -298,6 +298,6 @@ func (n *Node) broadcast(msg Message) {
 func (n *Node) hearOfMaster(env *Envelope) {
 	_, leads := env.Msg.(*Heartbeat)
 	if leads && n.sameCluster(env) && !n.votes() {
-		n.lse.heard, n.lse.heardEnd = env.From, n.now.Add(n.cfg.LeasePeriod)
+		n.lease.heardMaster, n.lease.heardMasterUntil = env.From, n.now.Add(n.cfg.LeasePeriod)
 	}
 }

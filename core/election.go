@@ -8,36 +8,36 @@ import (
 // election is a node's try to become master: ask first, without any durable
 // effect, so that a slow or half connected node disturbs nobody; then Prepare.
 type election struct {
-	standAt   Instant // a follower's next try
-	abstainTo Instant // after giving up: neither asks nor stands before
+	campaignAt   Instant // a follower's next try
+	abstainUntil Instant // after giving up: neither asks nor stands before
 
-	from     Instance // asked and prepared from here
-	ask      Ballot   // the ballot asked about
-	yes      SeatSet
-	promises []promiseOf
-	retryAt  Instant       // send the question again
-	hurry    time.Duration // longest wait before a retry after another's lease refused it; doubles
-	giveUpAt Instant       // of this try
-	vain     int           // elections and terms that timed out since something was chosen
-	askEvery time.Duration
-	heard    uint64 // highest round heard of
-	eager    bool   // stand as soon as caught up
-	fit      fitness
-	giveWay  giveWay
+	from                 Instance // asked and prepared from here
+	preVoteBallot        Ballot   // the ballot asked about
+	granted              SeatSet
+	promises             []receivedPromise
+	retryAt              Instant       // send the question again
+	retryBackoff         time.Duration // longest wait before a retry after another's lease refused it; doubles
+	deadline             Instant       // of this try
+	failedElections      int           // elections and terms that timed out since something was chosen
+	retryInterval        time.Duration
+	highestRound         uint64 // highest round heard of
+	campaignWhenCaughtUp bool   // stand as soon as caught up
+	readiness            readiness
+	lagBackoff           lagBackoff
 }
 
-type promiseOf struct {
+type receivedPromise struct {
 	seat    Seat
 	entries []Entry
 }
 
-// maxVain is how often a candidate doubles its patience. Promises tell what is undecided,
+// maxTimeoutDoublings is how often a candidate doubles its patience. Promises tell what is undecided,
 // which may have taken most of a lease period to get here, and takes as long again.
-const maxVain = 3
+const maxTimeoutDoublings = 3
 
 func (e *election) clear() {
-	e.yes, e.promises, e.from, e.ask = 0, nil, 0, Ballot{}
-	e.retryAt, e.giveUpAt = Never, Never
+	e.granted, e.promises, e.from, e.preVoteBallot = 0, nil, 0, Ballot{}
+	e.retryAt, e.deadline = Never, Never
 }
 
 // bestEntries returns, for the instances above commit that any promise reports,
@@ -66,34 +66,36 @@ func (e *election) bestEntries(commit Instance) []Entry {
 	return best
 }
 
-// standAfter puts off the next try by at least d from now.
-func (n *Node) standAfter(from Instant, d time.Duration) { n.els.standAt = from.Add(d + n.courtesy()) }
+// campaignAfter puts off the next try by at least d from now.
+func (n *Node) campaignAfter(from Instant, d time.Duration) {
+	n.election.campaignAt = from.Add(d + n.delayForPreferred())
+}
 
-// mayStand says whether this node could become master at all now.
-func (n *Node) mayStand() bool {
-	return n.able() && !n.Exhausted() && n.refusal(n.nextBallot()) == 0 && (n.now >= n.els.abstainTo || n.onlyStander())
+// mayCampaign says whether this node could become master at all now.
+func (n *Node) mayCampaign() bool {
+	return n.readyToLead() && !n.Exhausted() && n.refusal(n.nextBallot()) == 0 && (n.now >= n.election.abstainUntil || n.onlyElectable())
 }
 
 // nextBallot is an own ballot above all that this node heard of.
 func (n *Node) nextBallot() Ballot {
-	return above(max(n.acc.promised.Round, n.els.heard, n.lse.released.Round), n.id.member)
+	return ballotAbove(max(n.acceptor.promised.Round, n.election.highestRound, n.lease.released.Round), n.identity.member)
 }
 
 func (n *Node) followerWake() Instant {
 	switch {
-	case n.onlyListens():
-		return min(n.els.standAt, n.farewellWake())
-	case !n.able():
-		return n.farewellWake()
+	case n.votesWithoutCampaigning():
+		return min(n.election.campaignAt, n.releaseWake())
+	case !n.readyToLead():
+		return n.releaseWake()
 	}
-	return min(n.standsAt(), n.farewellWake())
+	return min(n.campaignDueAt(), n.releaseWake())
 }
 
-// standsAt is when nothing but this node's own condition keeps it from standing.
-func (n *Node) standsAt() Instant {
-	at := max(n.els.standAt, n.lse.freeAt(n.id.member))
-	if !n.onlyStander() {
-		at = max(at, n.els.abstainTo)
+// campaignDueAt is when nothing but this node's own condition keeps it from standing.
+func (n *Node) campaignDueAt() Instant {
+	at := max(n.election.campaignAt, n.lease.freeAt(n.identity.member))
+	if !n.onlyElectable() {
+		at = max(at, n.election.abstainUntil)
 	}
 	return at
 }
@@ -101,116 +103,116 @@ func (n *Node) standsAt() Instant {
 // MissedAt is when this node would stand for election if it gave up the snapshot that it
 // installs; Never: it may not lead.
 func (n *Node) MissedAt() Instant {
-	if n.pro.role != RoleFollower || !n.eligible() {
+	if n.proposer.role != RoleFollower || !n.eligibleToLead() {
 		return Never
 	}
-	return n.standsAt()
+	return n.campaignDueAt()
 }
 
 func (n *Node) tickFollower() {
-	n.tickFarewell()
+	n.tickRelease()
 	switch {
-	case n.now < n.els.standAt:
-	case n.mayStand():
-		n.startAsking()
-	case n.onlyListens():
+	case n.now < n.election.campaignAt:
+	case n.mayCampaign():
+		n.startPreVote()
+	case n.votesWithoutCampaigning():
 		n.poll()
 		n.seekBarrier()
 	}
 }
 
-// onlyListens says whether this node is a voter that is not to lead: never, or not until
+// votesWithoutCampaigning says whether this node is a voter that is not to lead: never, or not until
 // its log is whole.
-func (n *Node) onlyListens() bool {
-	return n.id.member != 0 && n.id.allAdopted() && (!n.votes() || n.lrn.commit+1 < n.mem.Epoch || !n.standers().Has(n.cfg.Self))
+func (n *Node) votesWithoutCampaigning() bool {
+	return n.identity.member != 0 && n.identity.allAdopted() && (!n.votes() || n.learner.commit+1 < n.members.Epoch || !n.electable().Has(n.cfg.Self))
 }
 
-// startAsking asks whether a ballot above all that this node heard of would be
+// startPreVote asks whether a ballot above all that this node heard of would be
 // promised.
-func (n *Node) startAsking() {
-	n.els.clear()
-	n.pro.role = RoleAsking
-	n.els.from = n.lrn.commit + 1
-	n.els.ask = n.nextBallot()
-	n.els.yes = SeatSet(0).With(n.cfg.Self)
-	n.els.giveUpAt = n.now.Add(n.cfg.LeasePeriod/4 + n.jitter())
-	if n.electorate().Met(n.els.yes) {
+func (n *Node) startPreVote() {
+	n.election.clear()
+	n.proposer.role = RoleAsking
+	n.election.from = n.learner.commit + 1
+	n.election.preVoteBallot = n.nextBallot()
+	n.election.granted = SeatSet(0).With(n.cfg.Self)
+	n.election.deadline = n.now.Add(n.cfg.LeasePeriod/4 + n.jitter())
+	if n.electorate().Met(n.election.granted) {
 		n.startCandidacy()
 		return
 	}
-	n.askAgain()
+	n.sendPreVote()
 }
 
-func (n *Node) askAgain() {
-	n.els.retryAt = n.now.Add(n.els.askEvery)
-	n.broadcast(&Ask{B: n.els.ask, From: n.els.from})
+func (n *Node) sendPreVote() {
+	n.election.retryAt = n.now.Add(n.election.retryInterval)
+	n.broadcast(&Ask{B: n.election.preVoteBallot, From: n.election.from})
 }
 
-func (n *Node) onAskYes(from Seat, m *AskYes) {
-	if n.pro.role != RoleAsking || m.B != n.els.ask {
+func (n *Node) onPreVoteGranted(from Seat, m *AskYes) {
+	if n.proposer.role != RoleAsking || m.B != n.election.preVoteBallot {
 		return
 	}
-	n.els.yes = n.els.yes.With(from)
-	if n.electorate().Met(n.els.yes) {
+	n.election.granted = n.election.granted.With(from)
+	if n.electorate().Met(n.election.granted) {
 		n.startCandidacy()
 	}
 }
 
-// standNow stands without asking first, for a node that knows that nobody leads.
-func (n *Node) standNow() {
-	n.els.clear()
-	n.els.ask = n.nextBallot()
+// campaignNow stands without asking first, for a node that knows that nobody leads.
+func (n *Node) campaignNow() {
+	n.election.clear()
+	n.election.preVoteBallot = n.nextBallot()
 	n.startCandidacy()
 }
 
 // startCandidacy promises the ballot to itself; Prepare leaves only when that
 // is durable (spec: StartElection), so no two processes ever use the same ballot.
 func (n *Node) startCandidacy() {
-	if n.refusal(n.els.ask) != 0 || n.els.ask == n.acc.promised {
-		n.abandon(n.jitter())
+	if n.refusal(n.election.preVoteBallot) != 0 || n.election.preVoteBallot == n.acceptor.promised {
+		n.abandonCampaign(n.jitter())
 		return
 	}
-	b := n.els.ask
-	n.els.clear()
+	b := n.election.preVoteBallot
+	n.election.clear()
 	n.promise(b)
-	n.pro.role, n.pro.ballot = RoleCandidate, b
+	n.proposer.role, n.proposer.ballot = RoleCandidate, b
 	if n.cfg.Preferred.Has(n.cfg.Self) {
-		n.els.fit.since = Never
-		n.els.fit.vain++
+		n.election.readiness.readySince = Never
+		n.election.readiness.failedTerms++
 	}
-	n.els.from = n.lrn.commit + 1
-	n.els.giveUpAt = n.now.Add(n.cfg.LeasePeriod/2<<min(n.els.vain, maxVain) + n.jitter())
-	n.trace(Event{Action: ActStart, Ballot: b, Instance: n.els.from})
-	n.els.hurry = n.cfg.LeasePeriod / 100
-	n.els.retryAt = n.now.Add(n.els.askEvery)
-	n.prepare()
+	n.election.from = n.learner.commit + 1
+	n.election.deadline = n.now.Add(n.cfg.LeasePeriod/2<<min(n.election.failedElections, maxTimeoutDoublings) + n.jitter())
+	n.trace(Event{Action: ActStart, Ballot: b, Instance: n.election.from})
+	n.election.retryBackoff = n.cfg.LeasePeriod / 100
+	n.election.retryAt = n.now.Add(n.election.retryInterval)
+	n.sendPrepare()
 }
 
-func (n *Node) prepare() {
-	for _, seat := range n.id.others {
-		n.sendAfterSync(seat, &Prepare{B: n.pro.ballot, From: n.els.from})
+func (n *Node) sendPrepare() {
+	for _, seat := range n.identity.otherVoters {
+		n.sendAfterSync(seat, &Prepare{B: n.proposer.ballot, From: n.election.from})
 	}
 }
 
-// prepareAgain says so again, unless the first Prepare still waits for the disk: a slow one
+// resendPrepare says so again, unless the first Prepare still waits for the disk: a slow one
 // would let them all go at once.
-func (n *Node) prepareAgain() {
-	n.els.hurry *= 2
-	n.els.retryAt = n.now.Add(n.els.askEvery)
-	if n.log.durable.promised == n.pro.ballot {
-		n.prepare()
+func (n *Node) resendPrepare() {
+	n.election.retryBackoff *= 2
+	n.election.retryAt = n.now.Add(n.election.retryInterval)
+	if n.log.durable.promised == n.proposer.ballot {
+		n.sendPrepare()
 	}
 }
 
 // countOwnPromise counts this node once its promise is durable.
 func (n *Node) countOwnPromise() {
-	if n.log.durable.promised == n.pro.ballot {
-		n.addPromise(n.cfg.Self, n.acc.suffix(n.els.from))
+	if n.log.durable.promised == n.proposer.ballot {
+		n.addPromise(n.cfg.Self, n.acceptor.suffix(n.election.from))
 	}
 }
 
 func (n *Node) onPromise(from Seat, m *Promise) {
-	if n.pro.role != RoleCandidate || m.B != n.pro.ballot || m.From != n.els.from {
+	if n.proposer.role != RoleCandidate || m.B != n.proposer.ballot || m.From != n.election.from {
 		return
 	}
 	if m.Commit >= m.From { // an honest acceptor says Behind
@@ -218,14 +220,14 @@ func (n *Node) onPromise(from Seat, m *Promise) {
 		return
 	}
 	if len(m.Unknown) > 0 || !consecutive(m.Entries, m.From) {
-		n.refuse("promise with damage or holes")
+		n.countRefusal("promise with damage or holes")
 		return
 	}
 	through := Instance(0)
 	if k := len(m.Entries); k > 0 {
 		through = m.Entries[k-1].Instance
 	}
-	n.remember(from, m.B, through)
+	n.recordAcknowledged(from, m.B, through)
 	n.addPromise(from, m.Entries)
 }
 
@@ -240,13 +242,13 @@ func consecutive(entries []Entry, from Instance) bool {
 }
 
 func (n *Node) addPromise(seat Seat, entries []Entry) {
-	again := slices.ContainsFunc(n.els.promises, func(p promiseOf) bool { return p.seat == seat })
-	if n.pro.role != RoleCandidate || again {
+	again := slices.ContainsFunc(n.election.promises, func(p receivedPromise) bool { return p.seat == seat })
+	if n.proposer.role != RoleCandidate || again {
 		return
 	}
-	n.els.promises = append(n.els.promises, promiseOf{seat, entries})
-	n.els.yes = n.els.yes.With(seat)
-	if n.electorate().Met(n.els.yes) {
+	n.election.promises = append(n.election.promises, receivedPromise{seat, entries})
+	n.election.granted = n.election.granted.With(seat)
+	if n.electorate().Met(n.election.granted) {
 		n.becomeMaster()
 	}
 }
@@ -256,64 +258,64 @@ func (n *Node) addPromise(seat Seat, entries []Entry) {
 // gives nothing of what it holds, it may stand after a while (LVMUT_leadbehind).
 func (n *Node) onBehind(from Seat, m *Behind) {
 	n.heardCommit(from, m.Commit)
-	standing := n.pro.role == RoleAsking && m.B == n.els.ask || n.pro.role == RoleCandidate && m.B == n.pro.ballot
-	if standing && m.Commit > n.lrn.commit && !n.tellsInVain(from) {
+	standing := n.proposer.role == RoleAsking && m.B == n.election.preVoteBallot || n.proposer.role == RoleCandidate && m.B == n.proposer.ballot
+	if standing && m.Commit > n.learner.commit && !n.withholdsEntries(from) {
 		n.leaveBallot()
-		n.standWhenCaughtUp()
+		n.campaignWhenCaughtUp()
 	}
 }
 
-// standWhenCaughtUp stands again as soon as this node holds what it was told of;
+// campaignWhenCaughtUp stands again as soon as this node holds what it was told of;
 // if that peer is lost, after a while all the same.
-func (n *Node) standWhenCaughtUp() {
-	n.els.eager = true
-	n.standAfter(n.now, n.cfg.LeasePeriod/4+n.jitter())
+func (n *Node) campaignWhenCaughtUp() {
+	n.election.campaignWhenCaughtUp = true
+	n.campaignAfter(n.now, n.cfg.LeasePeriod/4+n.jitter())
 }
 
 // onNack takes a refusal in: a courtesy, never needed for safety.
 func (n *Node) onNack(from Seat, m *Nack) {
-	n.els.heard = max(n.els.heard, m.Promised.Round)
+	n.election.highestRound = max(n.election.highestRound, m.Promised.Round)
 	n.heardCommit(from, m.Commit)
-	switch n.pro.role {
+	switch n.proposer.role {
 	case RoleMaster:
-		if m.B == n.pro.ballot && m.Reason == RefusedPromised {
+		if m.B == n.proposer.ballot && m.Reason == RefusedPromised {
 			n.onHigherPromise(m.Promised)
 		}
-		if m.B == n.pro.ballot && m.Commit > n.lrn.commit {
+		if m.B == n.proposer.ballot && m.Commit > n.learner.commit {
 			n.onHigherCommit(from, m.Commit)
 		}
 	case RoleCandidate:
-		if m.B == n.pro.ballot && m.Reason == RefusedPromised && n.pro.ballot.Less(m.Promised) {
-			n.abandon(n.jitter())
+		if m.B == n.proposer.ballot && m.Reason == RefusedPromised && n.proposer.ballot.Less(m.Promised) {
+			n.abandonCampaign(n.jitter())
 		}
-		if m.B == n.pro.ballot && m.Reason == RefusedGrant { // a Release may be on its way
-			n.els.retryAt = min(n.els.retryAt, n.now.Add(n.els.hurry))
+		if m.B == n.proposer.ballot && m.Reason == RefusedGrant { // a Release may be on its way
+			n.election.retryAt = min(n.election.retryAt, n.now.Add(n.election.retryBackoff))
 		}
 	case RoleAsking:
-		if m.B == n.els.ask && m.Reason == RefusedPromised {
-			n.els.giveUpAt = min(n.els.giveUpAt, n.now.Add(n.els.askEvery+n.jitter()))
+		if m.B == n.election.preVoteBallot && m.Reason == RefusedPromised {
+			n.election.deadline = min(n.election.deadline, n.now.Add(n.election.retryInterval+n.jitter()))
 		}
 	case RoleBlank, RoleLearner, RoleFollower:
 	}
 }
 
-// abandon ends a try; the next one comes after d at the earliest.
-func (n *Node) abandon(d time.Duration) {
+// abandonCampaign ends a try; the next one comes after d at the earliest.
+func (n *Node) abandonCampaign(d time.Duration) {
 	n.leaveBallot()
-	n.standAfter(n.now, d)
+	n.campaignAfter(n.now, d)
 }
 
 // tickElection sends the question again, or gives this try up.
 func (n *Node) tickElection() {
 	switch {
-	case n.now >= n.els.giveUpAt:
-		if n.pro.role == RoleCandidate {
-			n.els.vain++
+	case n.now >= n.election.deadline:
+		if n.proposer.role == RoleCandidate {
+			n.election.failedElections++
 		}
-		n.abandon(n.els.askEvery + n.jitter())
-	case n.now >= n.els.retryAt && n.pro.role == RoleAsking:
-		n.askAgain()
-	case n.now >= n.els.retryAt:
-		n.prepareAgain()
+		n.abandonCampaign(n.election.retryInterval + n.jitter())
+	case n.now >= n.election.retryAt && n.proposer.role == RoleAsking:
+		n.sendPreVote()
+	case n.now >= n.election.retryAt:
+		n.resendPrepare()
 	}
 }

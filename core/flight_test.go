@@ -50,7 +50,7 @@ func TestMaster_ProposesAgainInPieces(t *testing.T) {
 func TestAcceptor_HoldsNoMoreUndecidedBytesThanAPromiseCanTell(t *testing.T) {
 	s := narrow(t, Restored{Entries: []Entry{{1, b1, long(100)}, {2, b1, long(700)}, {3, b1, long(700)}}})
 	s.hear(2, &Accept{B: b2, First: 1, From: 1, Values: []Value{long(40_000), long(800), long(699)}})
-	require.Equal(t, []Ballot{b2, b1, b1}, []Ballot{s.n.acc.held[0].ballot, s.n.acc.held[1].ballot, s.n.acc.held[2].ballot})
+	require.Equal(t, []Ballot{b2, b1, b1}, []Ballot{s.n.acceptor.accepted[0].ballot, s.n.acceptor.accepted[1].ballot, s.n.acceptor.accepted[2].ballot})
 	s.synced()
 
 	again := &Accept{B: b2, First: 1, Commit: 1, From: 2, Values: []Value{long(800), long(699)}}
@@ -69,9 +69,9 @@ func TestAcceptor_ParksNoMoreBytesThanItTakes(t *testing.T) {
 	for i := Instance(9); i > 1; i-- {
 		s.hear(1, &Accept{B: b1, First: 1, From: i, Values: []Value{long(700)}})
 	}
-	parked := s.n.acc.parked
+	parked := s.n.acceptor.parked
 	require.Len(t, parked, 2)
 	s.hear(2, &Accept{B: b2, First: 1, From: 1, Values: []Value{val("x")}})
-	require.Empty(t, s.n.acc.parked)
+	require.Empty(t, s.n.acceptor.parked)
 	require.Equal(t, make([]Entry, 2), parked)
 }

@@ -10,14 +10,14 @@ import (
 // durable is what a node must not give away for a message that it refuses.
 func (s *solo) durable() []any {
 	n := s.n
-	return []any{n.id.genesis.Cluster, n.Role(), n.Promised(), n.Commit(), n.Last(), n.lse.grant, n.lse.grantEnd, len(n.acc.parked)}
+	return []any{n.identity.genesis.Cluster, n.Role(), n.Promised(), n.Commit(), n.Last(), n.lease.grant, n.lease.grantEnd, len(n.acceptor.parked)}
 }
 
 // unmoved checks that a message is refused with a reason, and that nothing comes of it.
 func (s *solo) unmoved(reason string, env Envelope) {
-	before, drops := s.durable(), s.n.drop[reason]
+	before, drops := s.durable(), s.n.refusals[reason]
 	s.step(Deliver{env})
-	require.Equal(s.t, drops+1, s.n.drop[reason], reason)
+	require.Equal(s.t, drops+1, s.n.refusals[reason], reason)
 	require.Equal(s.t, before, s.durable(), reason)
 	require.False(s.t, s.eff.Save, reason)
 	require.Empty(s.t, s.eff.SendAfterSync, reason)
@@ -112,19 +112,19 @@ func TestNode_PrintsWhatItIs(t *testing.T) {
 // What is cut off anywhere is no state, and damage and waivers come back as well.
 func TestState_DamageAndWaiversRoundTrip(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{Setting: EncodeSetting(nil, waivedB(1)), Unknown: []Unknown{{4, b2}}})
-	s.n.loc.waiting = []awaited{{at: 3, ticket: 7}}
-	s.n.pro.left = []Proposed{{5, b2, 3}, {6, b2, 4}}
-	s.n.acc.parked = []Entry{{9, b2, val("parked")}}
+	s.n.locality.waiting = []waiverRequest{{instance: 3, requestID: 7}}
+	s.n.proposer.carried = []Proposed{{5, b2, 3}, {6, b2, 4}}
+	s.n.acceptor.parked = []Entry{{9, b2, val("parked")}}
 	state, timers := s.n.AppendState(nil), s.n.AppendTimers(nil)
 	fresh, err := New(s.n.cfg, Restored{}, 0)
 	require.NoError(t, err)
 	require.NoError(t, fresh.LoadState(state, timers))
 	require.Equal(t, state, fresh.AppendState(nil))
-	require.Equal(t, s.n.acc.damage, fresh.acc.damage)
-	require.Equal(t, s.n.loc.waiting, fresh.loc.waiting)
-	require.Equal(t, s.n.loc.chosen, fresh.loc.chosen)
-	require.Equal(t, s.n.pro.left, fresh.pro.left)
-	require.Equal(t, s.n.acc.parked, fresh.acc.parked)
+	require.Equal(t, s.n.acceptor.damage, fresh.acceptor.damage)
+	require.Equal(t, s.n.locality.waiting, fresh.locality.waiting)
+	require.Equal(t, s.n.locality.setting, fresh.locality.setting)
+	require.Equal(t, s.n.proposer.carried, fresh.proposer.carried)
+	require.Equal(t, s.n.acceptor.parked, fresh.acceptor.parked)
 	for cut := range state {
 		require.Error(t, fresh.LoadState(state[:cut], timers), "cut at %d", cut)
 	}

@@ -10,7 +10,7 @@ import (
 func (s *solo) lagging(from ...Seat) {
 	s.wait(testLease / 5)
 	for _, seat := range from {
-		s.hear(seat, &HeartbeatReply{B: s.n.Ballot(), Round: s.n.lse.round, Granted: true, Promised: s.n.Ballot(), Last: 1, Lags: true})
+		s.hear(seat, &HeartbeatReply{B: s.n.Ballot(), Round: s.n.lease.round, Granted: true, Promised: s.n.Ballot(), Last: 1, Lags: true})
 	}
 }
 
@@ -24,14 +24,14 @@ func TestGiveWay_AMasterWhoTellsNobodyLeaves(t *testing.T) {
 
 func TestGiveWay_OnlyForWhoCanElect(t *testing.T) {
 	for name, spoil := range map[string]func(*solo){
-		"one was heard long ago":     func(s *solo) { s.n.pro.heirs[2].granted = 1 },
+		"one was heard long ago":     func(s *solo) { s.n.proposer.progress[2].grantedAt = 1 },
 		"none of them may lead":      func(s *solo) { s.n.cfg.Seats[1].Witness, s.n.cfg.Seats[2].Witness = true, true },
-		"it gave way not long ago":   func(s *solo) { s.n.els.giveWay.until = s.now.Add(testLease) },
-		"the other learns something": func(s *solo) { s.n.pro.heirs[2].lags = false },
+		"it gave way not long ago":   func(s *solo) { s.n.election.lagBackoff.until = s.now.Add(testLease) },
+		"the other learns something": func(s *solo) { s.n.proposer.progress[2].lags = false },
 	} {
 		s := newSolo(t, Restored{}).serve()
 		s.lagging()
-		s.n.pro.heirs[2] = heir{granted: s.now, lags: true}
+		s.n.proposer.progress[2] = progress{grantedAt: s.now, lags: true}
 		unspoilt := *s
 		unspoilt.n = s.n.Clone()
 		unspoilt.lagging(1)
@@ -45,12 +45,12 @@ func TestGiveWay_OnlyForWhoCanElect(t *testing.T) {
 func TestGiveWay_LaterEachTime(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	s.lagging(1, 2)
-	first := s.n.els.giveWay
+	first := s.n.election.lagBackoff
 	require.Equal(t, first.until, s.now.Add(first.wait))
-	s.n.els.giveWay.until = 0
+	s.n.election.lagBackoff.until = 0
 	s.lead()
 	s.lagging(1, 2)
-	require.Equal(t, 2*first.wait, s.n.els.giveWay.wait)
+	require.Equal(t, 2*first.wait, s.n.election.lagBackoff.wait)
 }
 
 // lag tells of so much that is chosen after a fifth of a period, and returns what the answer says.
@@ -69,12 +69,12 @@ func TestLag_IsSaidAfterTwoPeriodsOfLearningNothing(t *testing.T) {
 			require.False(t, s.lag(9))
 		}
 		require.True(t, s.lag(9))
-		s.hear(2, &Entries{Commit: 9, Entries: []Entry{{Instance: s.n.lrn.commit + 1, Ballot: b1, Value: Value{1}}}})
+		s.hear(2, &Entries{Commit: 9, Entries: []Entry{{Instance: s.n.learner.commit + 1, Ballot: b1, Value: Value{1}}}})
 		require.False(t, s.lag(9), "it has learned something")
 	}
 	s.now = s.now.Add(5 * testLease)
 	require.False(t, s.lag(9), "nobody led: there was nobody to give it")
-	s.n.lrn.rebuilding = true
+	s.n.learner.rebuilding = true
 	for range 3 * lagsAfter * 5 {
 		require.False(t, s.lag(9), "it could not lead")
 	}

@@ -17,35 +17,35 @@ import "fmt"
 
 // handOver is a hand-over under way: on its way out, the master still leads.
 type handOver struct {
-	on     bool
-	to     Seat // NoSeat: whoever is ready first
-	ticket Ticket
-	wish   bool    // of the preferred node itself, not of an operator
-	until  Instant // given up then: a master that can't hand over goes on
-	pushAt Instant // of the next heartbeat, which makes laggards visible
+	active       bool
+	target       Seat // NoSeat: whoever is ready first
+	requestID    Ticket
+	forPreferred bool    // of the preferred node itself, not of an operator
+	deadline     Instant // given up then: a master that can't hand over goes on
+	heartbeatAt  Instant // of the next heartbeat, which makes laggards visible
 	// notBefore is when a preferred node may be given another chance.
 	notBefore Instant
 }
 
-// heir is what a master knows of a voter that might take over from it.
-type heir struct {
-	granted Instant  // when the newest round that it granted left; 0: none in this ballot
-	through Instance // held there in this ballot, or chosen
-	fit     bool     // it said that it could lead
-	lags    bool     // it said that it learns nothing of what is chosen
-	address string   // as it reported itself in this ballot; an older word could undo a later move
+// progress is what a master knows of a voter that might take over from it.
+type progress struct {
+	grantedAt Instant  // when the newest round that it granted left; 0: none in this ballot
+	match     Instance // held there in this ballot, or chosen
+	ready     bool     // it said that it could lead
+	lags      bool     // it said that it learns nothing of what is chosen
+	address   string   // as it reported itself in this ballot; an older word could undo a later move
 }
 
-// heirHolds notes how far a voter's log reaches.
-func (n *Node) heirHolds(seat Seat, through Instance) {
-	h := &n.pro.heirs[seat]
-	h.through = max(h.through, through)
+// recordMatch notes how far a voter's log reaches.
+func (n *Node) recordMatch(seat Seat, through Instance) {
+	h := &n.proposer.progress[seat]
+	h.match = max(h.match, through)
 }
 
 // onHandOver gives mastership to another node, or says why not.
 func (n *Node) onHandOver(in HandOver) {
 	if o := n.cannotHandOver(in.To); o != done {
-		n.outcome(in.Ticket, o)
+		n.answerOperator(in.Ticket, o)
 		return
 	}
 	n.beginHandOver(in.To, in.Ticket)
@@ -54,16 +54,16 @@ func (n *Node) onHandOver(in HandOver) {
 // cannotHandOver says why mastership can't go to that seat (NoSeat: to any) now; done if it can.
 func (n *Node) cannotHandOver(to Seat) Outcome {
 	switch {
-	case n.pro.role != RoleMaster:
+	case n.proposer.role != RoleMaster:
 		return notMaster
-	case n.pro.hand.on:
+	case n.proposer.handOver.active:
 		return refusedFor("a hand-over is under way already")
 	case to != NoSeat:
-		return refusedFor(n.unfit(to))
+		return refusedFor(n.whyNotSuccessor(to))
 	}
 	reasons := ""
-	for _, seat := range n.id.others {
-		why := n.unfit(seat)
+	for _, seat := range n.identity.otherVoters {
+		why := n.whyNotSuccessor(seat)
 		if why == "" {
 			return done
 		}
@@ -75,54 +75,54 @@ func (n *Node) cannotHandOver(to Seat) Outcome {
 	return refusedFor("nobody can take over: " + reasons[2:])
 }
 
-// unfit says why a seat can't take over now; "" if it can. A master that hears
+// whyNotSuccessor says why a seat can't take over now; "" if it can. A master that hears
 // nothing of a voter for half a period must not stop work in the hope of it.
-func (n *Node) unfit(to Seat) string {
+func (n *Node) whyNotSuccessor(to Seat) string {
 	if int(to) >= len(n.cfg.Seats) {
 		return "there is no such node"
 	}
 	name := n.cfg.Seats[to].Name
-	switch h := &n.pro.heirs[to]; {
+	switch h := &n.proposer.progress[to]; {
 	case to == n.cfg.Self:
 		return name + " is the master already"
-	case !n.id.voters.Has(to):
+	case !n.identity.voters.Has(to):
 		return name + " is no voter"
 	case n.Witness(to):
 		return name + " is a witness"
-	case !n.cfg.lets(to):
+	case !n.cfg.allowsMaster(to):
 		return "the configuration does not let " + name + " be master"
-	case h.granted == 0 || h.granted.Add(n.cfg.LeasePeriod/2) < n.now:
+	case h.grantedAt == 0 || h.grantedAt.Add(n.cfg.LeasePeriod/2) < n.now:
 		return name + " is not heard of"
-	case !h.fit:
+	case !h.ready:
 		return name + " is not ready to lead"
-	case h.through+n.alpha() < n.lrn.commit:
-		return fmt.Sprintf("%s is behind: it holds %d of %d", name, h.through, n.lrn.commit)
+	case h.match+n.alpha() < n.learner.commit:
+		return fmt.Sprintf("%s is behind: it holds %d of %d", name, h.match, n.learner.commit)
 	default:
 		return ""
 	}
 }
 
 func (n *Node) beginHandOver(to Seat, t Ticket) {
-	n.pro.hand = handOver{on: true, to: to, ticket: t, until: n.now.Add(n.cfg.LeasePeriod / 2), pushAt: n.now}
+	n.proposer.handOver = handOver{active: true, target: to, requestID: t, deadline: n.now.Add(n.cfg.LeasePeriod / 2), heartbeatAt: n.now}
 }
 
 // tickHandOver lets go as soon as everything proposed is chosen and the successor
 // holds it; it reports whether this node left its ballot.
 func (n *Node) tickHandOver() bool {
-	h := &n.pro.hand
-	if !h.on {
+	h := &n.proposer.handOver
+	if !h.active {
 		return false
 	}
 	if to := n.successor(); to != NoSeat {
 		n.resign(to)
-		n.sayFarewell()
+		n.sendRelease()
 		return true
 	}
-	if n.now >= h.until {
+	if n.now >= h.deadline {
 		n.endHandOver("no other node was ready to take over in time; this one goes on")
 		h.notBefore = n.now.Add(n.cfg.stableFor())
-	} else if n.now >= h.pushAt {
-		h.pushAt = n.now.Add(n.cfg.LeasePeriod / 20)
+	} else if n.now >= h.heartbeatAt {
+		h.heartbeatAt = n.now.Add(n.cfg.LeasePeriod / 20)
 		n.heartbeat() // its answer says what the peer holds, and it gets the rest
 	}
 	return false
@@ -130,31 +130,31 @@ func (n *Node) tickHandOver() bool {
 
 // endHandOver ends a hand-over that came to nothing.
 func (n *Node) endHandOver(reason string) {
-	if h := &n.pro.hand; h.on {
-		h.on = false
-		n.handOverEnded(h.ticket, reason)
+	if h := &n.proposer.handOver; h.active {
+		h.active = false
+		n.handOverEnded(h.requestID, reason)
 	}
 }
 
 // handOverEnded tells whoever asked; nobody did if a preferred node wished it.
 func (n *Node) handOverEnded(t Ticket, reason string) {
 	if t != 0 {
-		n.outcome(t, refusedFor(reason))
+		n.answerOperator(t, refusedFor(reason))
 	}
 }
 
 // successor is the seat that may take over at once: NoSeat while something is in
 // flight, or nobody holds everything. Preferred ones come first.
 func (n *Node) successor() Seat {
-	if len(n.pro.props) > 0 || len(n.pro.again) > 0 || n.lrn.commit < n.pro.barrier {
+	if len(n.proposer.inFlight) > 0 || len(n.proposer.backlog) > 0 || n.learner.commit < n.proposer.barrier {
 		return NoSeat
 	}
 	best := NoSeat
-	for _, seat := range n.id.others {
-		if n.pro.hand.to != NoSeat && seat != n.pro.hand.to || n.unfit(seat) != "" {
+	for _, seat := range n.identity.otherVoters {
+		if n.proposer.handOver.target != NoSeat && seat != n.proposer.handOver.target || n.whyNotSuccessor(seat) != "" {
 			continue
 		}
-		if n.pro.heirs[seat].through < n.lrn.commit {
+		if n.proposer.progress[seat].match < n.learner.commit {
 			continue
 		}
 		if best == NoSeat || n.cfg.Preferred.Has(seat) && !n.cfg.Preferred.Has(best) {
@@ -164,66 +164,66 @@ func (n *Node) successor() Seat {
 	return best
 }
 
-// resign ends this node's mastership in favour of a seat; sayFarewell tells the others.
+// resign ends this node's mastership in favour of a seat; sendRelease tells the others.
 func (n *Node) resign(to Seat) {
-	b, commit, h := n.pro.ballot, n.lrn.commit, n.pro.hand
-	n.noticeCommit()
-	n.pro.hand = handOver{}
+	b, commit, h := n.proposer.ballot, n.learner.commit, n.proposer.handOver
+	n.sendCommitNotice()
+	n.proposer.handOver = handOver{}
 	n.stepDown()
 	n.trace(Event{Action: ActHandOver, Ballot: b, Instance: commit, From: to})
 	n.dropGrant(b)
-	n.bye = farewell{ballot: b, commit: commit, to: to, until: n.now.Add(n.cfg.LeasePeriod / 4)}
+	n.release = releaseNotice{ballot: b, commit: commit, successor: to, until: n.now.Add(n.cfg.LeasePeriod / 4)}
 	// One period: if nobody has led by then, nobody else will.
-	n.els.abstainTo = n.now.Add(n.cfg.LeasePeriod)
-	n.standAfter(n.els.abstainTo, n.jitter())
-	n.els.fit.shy = !h.wish
-	n.handOverEnded(h.ticket, "")
+	n.election.abstainUntil = n.now.Add(n.cfg.LeasePeriod)
+	n.campaignAfter(n.election.abstainUntil, n.jitter())
+	n.election.readiness.declined = !h.forPreferred
+	n.handOverEnded(h.requestID, "")
 }
 
-// farewell is what a master that handed over has to say: said again until this
+// releaseNotice is what a master that handed over has to say: said again until this
 // node hears of a higher ballot, or the others stand by themselves.
-type farewell struct {
-	ballot Ballot // zero: nothing to say
-	commit Instance
-	to     Seat
-	at     Instant // of the next repetition
-	until  Instant
+type releaseNotice struct {
+	ballot    Ballot // zero: nothing to say
+	commit    Instance
+	successor Seat
+	resendAt  Instant // of the next repetition
+	until     Instant
 }
 
-func (n *Node) sayFarewell() {
-	n.broadcast(&Release{B: n.bye.ballot})
-	n.send(n.bye.to, &StandNow{B: n.bye.ballot, Commit: n.bye.commit})
-	n.bye.at = n.now.Add(n.cfg.LeasePeriod / 20)
+func (n *Node) sendRelease() {
+	n.broadcast(&Release{B: n.release.ballot})
+	n.send(n.release.successor, &StandNow{B: n.release.ballot, Commit: n.release.commit})
+	n.release.resendAt = n.now.Add(n.cfg.LeasePeriod / 20)
 }
 
-func (n *Node) tickFarewell() {
+func (n *Node) tickRelease() {
 	switch {
-	case n.bye.ballot.IsZero():
-	case n.bye.ballot.Less(n.acc.promised) || n.now >= n.bye.until:
-		n.bye = farewell{}
-	case n.now >= n.bye.at:
-		n.sayFarewell()
+	case n.release.ballot.IsZero():
+	case n.release.ballot.Less(n.acceptor.promised) || n.now >= n.release.until:
+		n.release = releaseNotice{}
+	case n.now >= n.release.resendAt:
+		n.sendRelease()
 	}
 }
 
-func (n *Node) farewellWake() Instant {
-	if n.bye.ballot.IsZero() {
+func (n *Node) releaseWake() Instant {
+	if n.release.ballot.IsZero() {
 		return Never
 	}
-	return n.bye.at
+	return n.release.resendAt
 }
 
 // dropGrant lets go of what this node granted in ballot b, whose master has left
 // it for good, and notes never to grant in it again. Any other grant stays: a
 // late Release must not take the successor's away (LSMUT_dropany).
 func (n *Node) dropGrant(b Ballot) {
-	if n.lse.released.Less(b) {
-		n.lse.released = b
+	if n.lease.released.Less(b) {
+		n.lease.released = b
 	}
-	if n.lse.grant == b {
-		n.lse.grantEnd = 0
+	if n.lease.grant == b {
+		n.lease.grantEnd = 0
 	}
-	n.lse.endQuarantine(b)
+	n.lease.endQuarantine(b)
 	n.trace(Event{Action: ActRelease, Ballot: b})
 }
 
@@ -231,33 +231,33 @@ func (n *Node) dropGrant(b Ballot) {
 // successor leaves it a quarter of a period, then stands as well.
 func (n *Node) onRelease(from Seat, m *Release) {
 	n.dropGrant(m.B)
-	if m.B != n.acc.promised || n.pro.role != RoleFollower {
+	if m.B != n.acceptor.promised || n.proposer.role != RoleFollower {
 		return
 	}
-	if n.pro.master == from {
-		n.pro.master = NoSeat
+	if n.proposer.master == from {
+		n.proposer.master = NoSeat
 	}
-	n.standAfter(n.now, n.cfg.LeasePeriod/4+n.jitter())
+	n.campaignAfter(n.now, n.cfg.LeasePeriod/4+n.jitter())
 }
 
-// onStandNow is the successor's side. It doesn't ask first: the master of the
+// onTimeoutNow is the successor's side. It doesn't ask first: the master of the
 // very ballot that this node follows has just said that nobody leads in it, so
 // nobody can be disturbed. If it promised a higher ballot since, the word is old.
-func (n *Node) onStandNow(from Seat, m *StandNow) {
+func (n *Node) onTimeoutNow(from Seat, m *StandNow) {
 	n.onRelease(from, &Release{B: m.B}) // also if that one is late or lost
-	if m.B != n.acc.promised {
-		n.refuse("no successor of that ballot")
+	if m.B != n.acceptor.promised {
+		n.countRefusal("no successor of that ballot")
 		return
 	}
 	n.learnCommit(from, m.B, m.Commit)
-	if n.pro.role != RoleFollower || !n.able() {
-		n.refuse("no successor of that ballot")
+	if n.proposer.role != RoleFollower || !n.readyToLead() {
+		n.countRefusal("no successor of that ballot")
 		return
 	}
-	n.els.abstainTo = n.now
-	if n.lrn.commit < m.Commit {
-		n.standWhenCaughtUp()
+	n.election.abstainUntil = n.now
+	if n.learner.commit < m.Commit {
+		n.campaignWhenCaughtUp()
 		return
 	}
-	n.standNow()
+	n.campaignNow()
 }

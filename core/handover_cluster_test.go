@@ -297,8 +297,8 @@ func playHandOvers(t *testing.T, seed uint64) (over int) {
 			x, only := Seat(k), Seat(dice.IntN(2*len(c.hosts)))
 			c.cut = func(from, to Seat, _ Message) bool { return (from == x || to == x) && from != only && to != only }
 		case 4: // nothing safe depends on when a node stands
-			e := &c.hosts[k].node.els
-			e.standAt, e.abstainTo, c.hosts[k].wake = c.now, c.now, c.now
+			e := &c.hosts[k].node.election
+			e.campaignAt, e.abstainUntil, c.hosts[k].wake = c.now, c.now, c.now
 		case 2, 3:
 			c.cut = func(Seat, Seat, Message) bool { return false }
 		default:

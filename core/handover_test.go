@@ -24,7 +24,7 @@ func (s *solo) serve() *solo {
 // renew lets both peers answer the newest heartbeat.
 func (s *solo) renew() {
 	for _, seat := range []Seat{1, 2} {
-		s.hear(seat, &HeartbeatReply{B: s.n.Ballot(), Round: s.n.lse.round, Granted: true, Promised: s.n.Ballot(),
+		s.hear(seat, &HeartbeatReply{B: s.n.Ballot(), Round: s.n.lease.round, Granted: true, Promised: s.n.Ballot(),
 			Last: s.n.Commit(), Commit: s.n.Commit(), Fit: true})
 	}
 }
@@ -117,7 +117,7 @@ func TestHandOver_IsGivenUpAfterHalfAPeriod(t *testing.T) {
 
 // renewAs lets n1 answer without the entry in flight.
 func (s *solo) renewAs(fit bool) {
-	s.hear(1, &HeartbeatReply{B: s.n.Ballot(), Round: s.n.lse.round, Granted: true, Promised: s.n.Ballot(), Last: 1, Commit: 1, Fit: fit})
+	s.hear(1, &HeartbeatReply{B: s.n.Ballot(), Round: s.n.lease.round, Granted: true, Promised: s.n.Ballot(), Last: 1, Commit: 1, Fit: fit})
 }
 
 func TestHandOver_RefusedWithTheReason(t *testing.T) {
@@ -133,7 +133,13 @@ func TestHandOver_RefusedWithTheReason(t *testing.T) {
 		{"nobody", master, 9, "there is no such node"},
 		{"silent", func() *solo { s := master(); s.n.now, s.now = s.now, s.now.Add(testLease*3/4); return s }, 1, "n1 is not heard of"},
 		{"unfit", func() *solo { s := master(); s.renewAs(false); return s }, 1, "n1 is not ready to lead"},
-		{"behind", func() *solo { s := master(); s.n.lrn.commit += 100; s.n.acc.base += 100; s.n.pro.first = 1; return s }, 2,
+		{"behind", func() *solo {
+			s := master()
+			s.n.learner.commit += 100
+			s.n.acceptor.commit += 100
+			s.n.proposer.first = 1
+			return s
+		}, 2,
 			"n2 is behind: it holds 1 of 101"},
 		{"witness", func() *solo { s := master(); s.n.cfg.Seats[1].Witness = true; return s }, 1, "n1 is a witness"},
 		{"forced", func() *solo { s := master(); s.n.cfg.Masters = 0b101; return s }, 1, "the configuration does not let n1 be master"},

@@ -11,25 +11,25 @@ import (
 // whose incarnation the membership doesn't list is a learner, whatever its
 // configuration file says: a wiped disk has forgotten its promises.
 type identity struct {
-	genesis *Genesis
-	adopted SeatSet  // first voters whose disks are known to hold the genesis, durably; by its seats
-	member  MemberID // of this incarnation; 0: no voter
-	voters  SeatSet  // of the configuration in force, vacant seats included
-	others  []Seat   // the voters that can be spoken to, without this node
+	genesis     *Genesis
+	adopted     SeatSet  // first voters whose disks are known to hold the genesis, durably; by its seats
+	member      MemberID // of this incarnation; 0: no voter
+	voters      SeatSet  // of the configuration in force, vacant seats included
+	otherVoters []Seat   // the voters that can be spoken to, without this node
 
 	electorate Quorum
 	joins      bool // it started with a store and without a log
 
 	// Until it is durable, what this node adopted is not acted on.
-	pending        *Genesis
-	pendingAdopted SeatSet
-	pendingAt      Position
+	pending         *Genesis
+	pendingAdopted  SeatSet
+	pendingPosition Position
 
 	// At first boot, in the memory of the first voter in name order.
-	blanks    SeatSet // told this very incarnation that they are blank
-	blankIncs []Incarnation
-	waived    SeatSet // --bootstrap-without
-	probeAt   Instant
+	blanks            SeatSet // told this very incarnation that they are blank
+	blankIncarnations []Incarnation
+	bootstrapWithout  SeatSet // --bootstrap-without
+	probeAt           Instant
 
 	answered SeatSet // peers that told this process what the node had acknowledged
 }
@@ -39,26 +39,26 @@ func (id *identity) allAdopted() bool {
 }
 
 func (n *Node) restoreIdentity(r Restored) error {
-	n.id = identity{adopted: r.Adopted, joins: r.Genesis == nil && (r.Joins || r.Commit > 0), blankIncs: make([]Incarnation, len(n.cfg.Seats)), probeAt: n.now}
+	n.identity = identity{adopted: r.Adopted, joins: r.Genesis == nil && (r.Joins || r.Commit > 0), blankIncarnations: make([]Incarnation, len(n.cfg.Seats)), probeAt: n.now}
 	for _, name := range n.cfg.BootstrapWithout {
 		seat, err := n.cfg.seatOf(name)
 		if err != nil {
 			return err
 		}
-		n.id.waived = n.id.waived.With(seat)
+		n.identity.bootstrapWithout = n.identity.bootstrapWithout.With(seat)
 	}
 	if err := n.restoreSetting(r.Setting); err != nil {
 		return err
 	}
 	n.settleSetting()
 	if r.Genesis != nil {
-		if err := n.fits(r.Genesis); err != nil {
+		if err := n.checkGenesis(r.Genesis); err != nil {
 			return err
 		}
-		n.enter(r.Genesis)
+		n.enterCluster(r.Genesis)
 	}
 	if v := n.founder(r.Genesis); v != nil { // the genesis is here, whether or not the record behind it is
-		n.id.adopted = n.id.adopted.With(v.Seat)
+		n.identity.adopted = n.identity.adopted.With(v.Seat)
 	}
 	return n.checkVersion(r.Entries)
 }
@@ -72,9 +72,9 @@ func (c *Config) seatOf(name string) (Seat, error) {
 	return 0, fmt.Errorf("core: no node is called %q in the configuration", name)
 }
 
-// fits checks a genesis against the configuration file and the store. The file's list of nodes
+// checkGenesis checks a genesis against the configuration file and the store. The file's list of nodes
 // needn't fit: members change.
-func (n *Node) fits(g *Genesis) error {
+func (n *Node) checkGenesis(g *Genesis) error {
 	if g.Version > n.cfg.speaks() {
 		return &NewerError{Cluster: g.Version, Speaks: n.cfg.speaks()}
 	}
@@ -84,7 +84,7 @@ func (n *Node) fits(g *Genesis) error {
 	if only := n.cfg.Existing; only != "" && g.Cluster.String() != only {
 		return fmt.Errorf("core: the log belongs to cluster_incarnation %v, the configuration wants %s: is another disk mounted here?", g.Cluster, only)
 	}
-	if own := n.loc.chosen.Members.Cluster; !own.IsZero() && own != g.Cluster {
+	if own := n.locality.setting.Members.Cluster; !own.IsZero() && own != g.Cluster {
 		return fmt.Errorf("core: the log belongs to cluster_incarnation %v, the store to %v: is another disk mounted here?", g.Cluster, own)
 	}
 	if !g.Membership().wellFormed() {
@@ -93,9 +93,9 @@ func (n *Node) fits(g *Genesis) error {
 	return nil
 }
 
-// enter makes a durable genesis the one that this node acts on.
-func (n *Node) enter(g *Genesis) {
-	n.id.genesis = g
+// enterCluster makes a durable genesis the one that this node acts on.
+func (n *Node) enterCluster(g *Genesis) {
+	n.identity.genesis = g
 	n.seatMembers()
 }
 
@@ -113,7 +113,7 @@ func (n *Node) founder(g *Genesis) *Voter {
 
 // founders returns the seats that the genesis gives to those of this node's table.
 func (n *Node) founders(seats SeatSet) (founders SeatSet) {
-	for _, v := range n.id.genesis.Voters {
+	for _, v := range n.identity.genesis.Voters {
 		if seats.Has(n.SeatOf(v.Name)) {
 			founders = founders.With(v.Seat)
 		}
@@ -124,40 +124,40 @@ func (n *Node) founders(seats SeatSet) (founders SeatSet) {
 // blank reports whether this node knows of no cluster, so that one may be founded with it. A file
 // may know of one, and so does a store that has outlived its log.
 func (n *Node) blank() bool {
-	return n.id.genesis == nil && n.id.pending == nil && n.cfg.Existing == "" && !n.id.joins
+	return n.identity.genesis == nil && n.identity.pending == nil && n.cfg.Existing == "" && !n.identity.joins
 }
 
 // LacksLog reports whether this node has a store that outlived its log, and has not joined yet.
-func (n *Node) LacksLog() bool { return n.id.joins && n.id.genesis == nil }
+func (n *Node) LacksLog() bool { return n.identity.joins && n.identity.genesis == nil }
 
 // tickIdentity asks the others who they are while the picture is incomplete,
 // and makes the genesis when it is this node's turn.
 func (n *Node) tickIdentity() {
-	if n.now < n.id.probeAt {
+	if n.now < n.identity.probeAt {
 		return
 	}
-	n.id.probeAt = n.now.Add(n.cfg.LeasePeriod / 20)
+	n.identity.probeAt = n.now.Add(n.cfg.LeasePeriod / 20)
 	switch {
-	case n.id.genesis == nil:
+	case n.identity.genesis == nil:
 		n.tryGenesis()
 		n.probeAll()
-	case n.id.member == 0:
-		n.id.probeAt = Never
-		if n.lrn.fetchUntil == Never {
-			n.lrn.fetchUntil = n.now // a learner starts to ask for entries
+	case n.identity.member == 0:
+		n.identity.probeAt = Never
+		if n.learner.fetchDeadline == Never {
+			n.learner.fetchDeadline = n.now // a learner starts to ask for entries
 		}
-	case !n.id.allAdopted():
-		n.noteAdopted(n.id.adopted | n.founders(n.id.waived)) // an operator's order goes on the record
+	case !n.identity.allAdopted():
+		n.noteAdopted(n.identity.adopted | n.founders(n.identity.bootstrapWithout)) // an operator's order goes on the record
 		n.probeAll()
 	default:
-		n.id.probeAt = Never
+		n.identity.probeAt = Never
 		n.askWhatWasAcknowledged()
 	}
 }
 
 func (n *Node) probeAll() {
 	for seat := range Seat(len(n.cfg.Seats)) {
-		if seat != n.cfg.Self && (!n.cfg.Seats[seat].Learner || n.id.voters.Has(seat)) {
+		if seat != n.cfg.Self && (!n.cfg.Seats[seat].Learner || n.identity.voters.Has(seat)) {
 			n.send(seat, &Probe{Life: n.cfg.ProcessID})
 		}
 	}
@@ -166,17 +166,17 @@ func (n *Node) probeAll() {
 // answerIdentity says who this node is, to the asker's present incarnation. It
 // waits until what it says is durable.
 func (n *Node) answerIdentity(env *Envelope) {
-	identity := &Identity{Blank: n.blank(), Voters: n.voterHash(), Genesis: n.id.genesis, Adopted: n.id.adopted}
+	identity := &Identity{Blank: n.blank(), Voters: n.voterHash(), Genesis: n.identity.genesis, Adopted: n.identity.adopted}
 	probe, asks := env.Msg.(*Probe)
 	if asks {
 		identity.Life = probe.Life
 	}
-	if (asks || env.Epoch < n.mem.Epoch) && n.fromVoter(env) { // a node of an earlier epoch may not know whom to ask
-		identity.Acked, identity.AckedBy = n.lrn.peers[env.From].acked, n.voter(env.From).ID
+	if (asks || env.Epoch < n.members.Epoch) && n.fromVoter(env) { // a node of an earlier epoch may not know whom to ask
+		identity.Acked, identity.AckedBy = n.learner.peers[env.From].acked, n.voter(env.From).ID
 	}
 	reply := n.envelope(env.From, identity)
 	reply.ToInc = env.FromInc
-	n.eff.SendAfterSync = append(n.eff.SendAfterSync, reply)
+	n.effects.SendAfterSync = append(n.effects.SendAfterSync, reply)
 }
 
 // voterHash tells whether two nodes read the same list of voters.
@@ -197,22 +197,22 @@ func (n *Node) voterHash() uint64 {
 }
 
 func (n *Node) onIdentity(env *Envelope, m *Identity) {
-	n.lrn.peers[env.From].incarnation = env.FromInc
+	n.learner.peers[env.From].incarnation = env.FromInc
 	switch {
-	case m.Genesis != nil && n.id.genesis == nil && n.id.pending == nil:
+	case m.Genesis != nil && n.identity.genesis == nil && n.identity.pending == nil:
 		n.adopt(m.Genesis, m.Adopted)
-	case m.Genesis != nil && n.id.genesis != nil:
-		if m.Genesis.Cluster != n.id.genesis.Cluster {
-			n.refuse(RefusedHistory)
+	case m.Genesis != nil && n.identity.genesis != nil:
+		if m.Genesis.Cluster != n.identity.genesis.Cluster {
+			n.countRefusal(RefusedHistory)
 			return
 		}
 		n.noteAdopted(m.Adopted)
 		reminder := *m
-		if !n.fromVoter(env) && env.Epoch <= n.mem.Epoch || !n.inReach(env.From, m) { // only voters were ever told what is on this disk
+		if !n.fromVoter(env) && env.Epoch <= n.members.Epoch || !n.ballotPlausible(env.From, m) { // only voters were ever told what is on this disk
 			reminder.Acked = Acknowledged{}
 		}
-		n.onReminder(env.From, &reminder)
-	case m.Blank && n.id.genesis == nil && int(env.From) < len(n.id.blankIncs):
+		n.checkForRollback(env.From, &reminder)
+	case m.Blank && n.identity.genesis == nil && int(env.From) < len(n.identity.blankIncarnations):
 		n.noteBlank(env.From, env.FromInc, m.Voters)
 	}
 }
@@ -221,25 +221,25 @@ func (n *Node) onIdentity(env *Envelope, m *Identity) {
 // to an earlier one would make a second history possible (IDMUT_staleblank).
 func (n *Node) noteBlank(from Seat, inc Incarnation, voters uint64) {
 	if voters != n.voterHash() {
-		n.refuse("another list of voters in a peer's configuration")
+		n.countRefusal("another list of voters in a peer's configuration")
 		return
 	}
-	n.id.blanks = n.id.blanks.With(from)
-	n.id.blankIncs[from] = inc
+	n.identity.blanks = n.identity.blanks.With(from)
+	n.identity.blankIncarnations[from] = inc
 	n.tryGenesis()
 }
 
 // tryGenesis makes the genesis: only the first voter in name order does, and
 // only after every other one (that was not waived by hand) said it is blank.
 func (n *Node) tryGenesis() {
-	want := n.cfg.voters() &^ n.id.waived
+	want := n.cfg.voters() &^ n.identity.bootstrapWithout
 	if !n.blank() || !want.Has(n.cfg.Self) || want&(1<<n.cfg.Self-1) != 0 {
 		return
 	}
 	if 2*want.Len() <= n.cfg.voters().Len() {
 		return // what is left is no majority
 	}
-	have := n.id.blanks.With(n.cfg.Self)
+	have := n.identity.blanks.With(n.cfg.Self)
 	if !have.Covers(want) {
 		return
 	}
@@ -257,7 +257,7 @@ func (n *Node) tryGenesis() {
 		case seat == n.cfg.Self:
 			v.Incarnation = n.cfg.Incarnation
 		case want.Has(seat):
-			v.Incarnation = n.id.blankIncs[seat]
+			v.Incarnation = n.identity.blankIncarnations[seat]
 		}
 		g.Voters = append(g.Voters, v)
 	}
@@ -268,8 +268,8 @@ func (n *Node) tryGenesis() {
 // adopt takes a genesis over. Only a blank directory that it names by its
 // incarnation becomes a voter; any other stores it and stays a learner.
 func (n *Node) adopt(g *Genesis, adopted SeatSet) {
-	if err := n.fits(g); err != nil {
-		n.refuse("genesis does not fit the configuration")
+	if err := n.checkGenesis(g); err != nil {
+		n.countRefusal("genesis does not fit the configuration")
 		return
 	}
 	if v := n.founder(g); v != nil {
@@ -280,7 +280,7 @@ func (n *Node) adopt(g *Genesis, adopted SeatSet) {
 }
 
 func (n *Node) keepGenesis(g *Genesis, adopted SeatSet) {
-	n.id.pending, n.id.pendingAdopted, n.id.pendingAt = g, adopted, n.log.position+1
+	n.identity.pending, n.identity.pendingAdopted, n.identity.pendingPosition = g, adopted, n.log.lastPosition+1
 	n.append(Record{Kind: RecordGenesis, Bytes: EncodeGenesis(nil, g)})
 	n.append(adoptedRecord(adopted))
 }
@@ -292,37 +292,37 @@ func adoptedRecord(s SeatSet) Record {
 // noteAdopted writes down the word of the first voters that adopted the
 // genesis; it counts, and is passed on, once it is durable.
 func (n *Node) noteAdopted(adopted SeatSet) {
-	known := n.id.adopted | n.id.pendingAdopted
-	if n.id.genesis == nil || known.Covers(adopted&n.id.genesis.VoterSeats()) {
+	known := n.identity.adopted | n.identity.pendingAdopted
+	if n.identity.genesis == nil || known.Covers(adopted&n.identity.genesis.VoterSeats()) {
 		return
 	}
-	n.id.pendingAdopted, n.id.pendingAt = known|adopted&n.id.genesis.VoterSeats(), n.log.position+1
-	n.append(adoptedRecord(n.id.pendingAdopted))
+	n.identity.pendingAdopted, n.identity.pendingPosition = known|adopted&n.identity.genesis.VoterSeats(), n.log.lastPosition+1
+	n.append(adoptedRecord(n.identity.pendingAdopted))
 }
 
 // everybodyAdopted: a proposed entry proves that all first voters did.
 func (n *Node) everybodyAdopted() {
-	if !n.id.allAdopted() {
-		n.noteAdopted(n.id.genesis.VoterSeats())
+	if !n.identity.allAdopted() {
+		n.noteAdopted(n.identity.genesis.VoterSeats())
 	}
 }
 
 // identityDurable acts on what has reached the disk.
 func (n *Node) identityDurable() {
-	if n.id.pendingAt == 0 || !n.log.has(n.id.pendingAt) {
+	if n.identity.pendingPosition == 0 || !n.log.isDurable(n.identity.pendingPosition) {
 		return
 	}
-	before := n.id.allAdopted()
-	g := n.id.pending
-	n.id.adopted |= n.id.pendingAdopted
-	n.id.pending, n.id.pendingAdopted, n.id.pendingAt = nil, 0, 0
+	before := n.identity.allAdopted()
+	g := n.identity.pending
+	n.identity.adopted |= n.identity.pendingAdopted
+	n.identity.pending, n.identity.pendingAdopted, n.identity.pendingPosition = nil, 0, 0
 	if g != nil {
-		n.enter(g)
-		n.pro.role = n.restingRole()
-		n.id.probeAt = n.now
+		n.enterCluster(g)
+		n.proposer.role = n.restingRole()
+		n.identity.probeAt = n.now
 	}
-	if !before && n.id.allAdopted() {
-		n.standAfter(n.now, n.jitter())
+	if !before && n.identity.allAdopted() {
+		n.campaignAfter(n.now, n.jitter())
 	}
 }
 
@@ -330,23 +330,23 @@ func (n *Node) identityDurable() {
 func (n *Node) onBootstrapWithout(names []string) {
 	for _, name := range names {
 		if seat, err := n.cfg.seatOf(name); err == nil {
-			n.id.waived = n.id.waived.With(seat)
+			n.identity.bootstrapWithout = n.identity.bootstrapWithout.With(seat)
 		}
 	}
-	n.id.probeAt = n.now
+	n.identity.probeAt = n.now
 }
 
 // Missing names the nodes that first boot still waits for.
 func (n *Node) Missing() (names []string) {
-	if g := n.id.genesis; g != nil {
+	if g := n.identity.genesis; g != nil {
 		for _, v := range g.Voters {
-			if !v.Incarnation.IsZero() && !n.id.adopted.Has(v.Seat) {
+			if !v.Incarnation.IsZero() && !n.identity.adopted.Has(v.Seat) {
 				names = append(names, v.Name)
 			}
 		}
 		return names
 	}
-	missing := n.cfg.voters() &^ n.id.waived &^ n.id.blanks.With(n.cfg.Self)
+	missing := n.cfg.voters() &^ n.identity.bootstrapWithout &^ n.identity.blanks.With(n.cfg.Self)
 	for seat := range Seat(len(n.cfg.Seats)) {
 		if missing.Has(seat) {
 			names = append(names, n.NameOf(seat))

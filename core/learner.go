@@ -12,11 +12,11 @@ type learner struct {
 	applied Instance
 	peers   []peer
 
-	source     Seat          // who was asked last; the next one follows it
-	fetchUntil Instant       // an answer is awaited until then; Never: none asked
-	asked      Instant       // since then for what comes next; 0: not so
-	patience   time.Duration // what the last answer took suggests
-	wanted     Instance      // fetch through here
+	source         Seat          // who was asked last; the next one follows it
+	fetchDeadline  Instant       // an answer is awaited until then; Never: none asked
+	fetchStartedAt Instant       // since then for what comes next; 0: not so
+	fetchTimeout   time.Duration // what the last answer took suggests
+	fetchThrough   Instance      // fetch through here
 
 	installing bool // the host installs a snapshot
 	rebuilding bool // the state machine is lost: a snapshot must come
@@ -25,64 +25,64 @@ type learner struct {
 
 // peer is what this node knows of another seat.
 type peer struct {
-	incarnation Incarnation // as it last said itself; zero: unknown
-	commit      Instance    // heard
-	owes        Instant     // asked since then for what it said it holds, and nothing came; 0: not so
-	acked       Acknowledged
-	spoken      spoken
-	vote        heardVote // told to people, and behind nothing else
+	incarnation     Incarnation // as it last said itself; zero: unknown
+	commit          Instance    // heard
+	unansweredSince Instant     // asked since then for what it said it holds, and nothing came; 0: not so
+	acked           Acknowledged
+	spoken          spoken
+	vote            heardVote // told to people, and behind nothing else
 
 	voter        *Member     // in this epoch; nil: none
 	voterHeardAt Instant     // when that disk last spoke to this one
 	applicant    applicant   // a node without a vote under this name
 	epoch        Instance    // heard, if it was a later one than this node's
-	asked        Incarnation // the disk that was last asked for entries
+	fetchedFrom  Incarnation // the disk that was last asked for entries
 }
 
-// fetchWait is how long an answer to a Fetch is awaited at least. Where answers take
+// minFetchTimeout is how long an answer to a Fetch is awaited at least. Where answers take
 // longer, it waits longer: a node that asks again too soon gets everything several times over
 // the same slow link, which makes the next answer later still.
-const fetchWait = 200 * time.Millisecond
+const minFetchTimeout = 200 * time.Millisecond
 
-// answered learns from an answer how long to wait for the next: at most a lease period, for
+// adaptFetchTimeout learns from an answer how long to wait for the next: at most a lease period, for
 // it may have taken long because the first peers that were asked are dead.
-func (n *Node) answered() {
-	if l := &n.lrn; l.asked != 0 {
-		l.patience = min(2*n.now.Sub(l.asked), 4*max(l.patience, fetchWait), n.cfg.LeasePeriod)
-		l.asked = 0
+func (n *Node) adaptFetchTimeout() {
+	if l := &n.learner; l.fetchStartedAt != 0 {
+		l.fetchTimeout = min(2*n.now.Sub(l.fetchStartedAt), 4*max(l.fetchTimeout, minFetchTimeout), n.cfg.LeasePeriod)
+		l.fetchStartedAt = 0
 	}
 }
 
 // commitThrough moves the commit index by one held instance, or several, which
 // hold what is chosen.
 func (n *Node) commitThrough(i Instance) {
-	for k := n.lrn.commit + 1; k <= i; k++ {
-		if e := n.acc.at(k); e != nil {
+	for k := n.learner.commit + 1; k <= i; k++ {
+		if e := n.acceptor.entry(k); e != nil {
 			n.noteChosen(k, e.value)
 		}
 	}
-	n.passCommit(i)
+	n.setCommit(i)
 }
 
-// passCommit moves the commit index, whatever is held below it.
-func (n *Node) passCommit(i Instance) {
-	n.lrn.commit = i
-	n.els.vain = 0
-	n.acc.advance(i)
+// setCommit moves the commit index, whatever is held below it.
+func (n *Node) setCommit(i Instance) {
+	n.learner.commit = i
+	n.election.failedElections = 0
+	n.acceptor.advance(i)
 	n.heal()
-	for k := range n.lrn.peers {
-		if p := &n.lrn.peers[k]; p.commit <= i {
-			p.owes = 0
+	for k := range n.learner.peers {
+		if p := &n.learner.peers[k]; p.commit <= i {
+			p.unansweredSince = 0
 		}
 	}
 }
 
-// tellsInVain reports whether a peer says that more is chosen and has given none of
+// withholdsEntries reports whether a peer says that more is chosen and has given none of
 // it for half a lease period: its small messages pass and its large ones don't, or
 // its disk is read no more. What such a peer says keeps nobody from leading; a
 // quorum that promises without it knows all that is chosen.
-func (n *Node) tellsInVain(seat Seat) bool {
-	owes := n.lrn.peers[seat].owes
+func (n *Node) withholdsEntries(seat Seat) bool {
+	owes := n.learner.peers[seat].unansweredSince
 	return owes != 0 && n.now >= owes.Add(n.cfg.LeasePeriod/2)
 }
 
@@ -91,51 +91,51 @@ func (n *Node) tellsInVain(seat Seat) bool {
 // hold another value.
 func (n *Node) learnCommit(from Seat, b Ballot, commit Instance) {
 	moved := false
-	for n.lrn.commit < commit {
-		e := n.acc.at(n.lrn.commit + 1)
+	for n.learner.commit < commit {
+		e := n.acceptor.entry(n.learner.commit + 1)
 		if e == nil || e.ballot != b {
 			break
 		}
-		n.commitThrough(n.lrn.commit + 1)
+		n.commitThrough(n.learner.commit + 1)
 		moved = true
 	}
 	if moved {
-		n.els.giveWay = giveWay{} // another master does better
-		n.trace(Event{Action: ActLearn, Ballot: b, Instance: n.lrn.commit, From: from})
+		n.election.lagBackoff = lagBackoff{} // another master does better
+		n.trace(Event{Action: ActLearn, Ballot: b, Instance: n.learner.commit, From: from})
 	}
 	n.heardCommit(from, commit)
 }
 
 // heardCommit notes what a peer says it holds, and fetches if that is more.
 func (n *Node) heardCommit(from Seat, commit Instance) {
-	n.lrn.peers[from].commit = max(n.lrn.peers[from].commit, commit)
-	n.lrn.wanted = max(n.lrn.wanted, commit)
-	if commit > n.lrn.commit && n.lrn.fetchUntil == Never && n.pro.role != RoleMaster {
-		n.lrn.asked = 0 // what was asked for earlier came by another way
+	n.learner.peers[from].commit = max(n.learner.peers[from].commit, commit)
+	n.learner.fetchThrough = max(n.learner.fetchThrough, commit)
+	if commit > n.learner.commit && n.learner.fetchDeadline == Never && n.proposer.role != RoleMaster {
+		n.learner.fetchStartedAt = 0 // what was asked for earlier came by another way
 		n.fetch(from)
 	}
 }
 
 func (n *Node) fetch(from Seat) {
-	if from == NoSeat || n.lrn.installing {
+	if from == NoSeat || n.learner.installing {
 		return
 	}
-	n.lrn.source = from
-	n.lrn.fetchUntil = n.now.Add(max(fetchWait, n.lrn.patience))
-	if n.lrn.asked == 0 {
-		n.lrn.asked = n.now
+	n.learner.source = from
+	n.learner.fetchDeadline = n.now.Add(max(minFetchTimeout, n.learner.fetchTimeout))
+	if n.learner.fetchStartedAt == 0 {
+		n.learner.fetchStartedAt = n.now
 	}
-	if p := &n.lrn.peers[from]; p.commit > n.lrn.commit && p.owes == 0 {
-		p.owes = n.now
+	if p := &n.learner.peers[from]; p.commit > n.learner.commit && p.unansweredSince == 0 {
+		p.unansweredSince = n.now
 	}
-	m := &Fetch{From: n.lrn.commit + 1, Through: n.lrn.wanted}
-	n.lrn.peers[from].asked = n.addressee(from, m)
+	m := &Fetch{From: n.learner.commit + 1, Through: n.learner.fetchThrough}
+	n.learner.peers[from].fetchedFrom = n.addressee(from, m)
 	n.send(from, m)
 }
 
 // fetchNow is heardCommit without waiting for the answer to an earlier question.
 func (n *Node) fetchNow(from Seat, commit Instance) {
-	n.lrn.fetchUntil = Never
+	n.learner.fetchDeadline = Never
 	n.heardCommit(from, commit)
 }
 
@@ -144,35 +144,35 @@ func (n *Node) fetchNow(from Seat, commit Instance) {
 // hold it too without having said so. A learner has no master that would tell it, so it asks
 // in turn.
 func (n *Node) tickLearner() {
-	if n.lrn.fetchUntil == Never || n.now < n.lrn.fetchUntil {
+	if n.learner.fetchDeadline == Never || n.now < n.learner.fetchDeadline {
 		return
 	}
-	n.lrn.fetchUntil = Never
-	if n.lrn.installing {
+	n.learner.fetchDeadline = Never
+	if n.learner.installing {
 		return
 	}
-	if n.lrn.rebuilding {
-		n.lrn.source = n.nextSource() // any in turn: how much it has chosen says nothing of its checkpoint
-		n.lrn.fetchUntil = n.now.Add(n.cfg.LeasePeriod / 5)
-		if n.lrn.source != NoSeat {
-			n.eff.Install = append(n.eff.Install, SnapshotSource{From: n.lrn.source})
+	if n.learner.rebuilding {
+		n.learner.source = n.nextSource() // any in turn: how much it has chosen says nothing of its checkpoint
+		n.learner.fetchDeadline = n.now.Add(n.cfg.LeasePeriod / 5)
+		if n.learner.source != NoSeat {
+			n.effects.Install = append(n.effects.Install, SnapshotSource{From: n.learner.source})
 		}
 		return
 	}
-	if n.pro.role == RoleLearner {
+	if n.proposer.role == RoleLearner {
 		wait := n.cfg.LeasePeriod / 5
-		if n.lrn.wanted > n.lrn.commit+1 {
-			wait = max(wait, n.lrn.patience)
+		if n.learner.fetchThrough > n.learner.commit+1 {
+			wait = max(wait, n.learner.fetchTimeout)
 		} else {
-			n.lrn.asked = 0 // nobody owes an answer: there may be nothing
+			n.learner.fetchStartedAt = 0 // nobody owes an answer: there may be nothing
 		}
-		n.lrn.wanted = max(n.lrn.wanted, n.lrn.commit+1)
+		n.learner.fetchThrough = max(n.learner.fetchThrough, n.learner.commit+1)
 		n.fetch(n.nextSource())
-		n.lrn.fetchUntil = n.now.Add(wait)
+		n.learner.fetchDeadline = n.now.Add(wait)
 		return
 	}
-	if n.lrn.wanted > n.lrn.commit && n.pro.role != RoleMaster {
-		n.lrn.patience = min(2*max(n.lrn.patience, fetchWait), n.cfg.LeasePeriod) // the answer may be long
+	if n.learner.fetchThrough > n.learner.commit && n.proposer.role != RoleMaster {
+		n.learner.fetchTimeout = min(2*max(n.learner.fetchTimeout, minFetchTimeout), n.cfg.LeasePeriod) // the answer may be long
 		n.fetch(n.nextSource())
 	}
 }
@@ -181,24 +181,24 @@ func (n *Node) tickLearner() {
 // may not lead, or has no vote, hears of it from nobody when no master speaks to it:
 // others ask whether they may stand, and are told.
 func (n *Node) poll() {
-	n.standAfter(n.now, n.cfg.LeasePeriod/5)
-	if n.lrn.installing || n.lrn.rebuilding || n.lrn.fetchUntil != Never {
+	n.campaignAfter(n.now, n.cfg.LeasePeriod/5)
+	if n.learner.installing || n.learner.rebuilding || n.learner.fetchDeadline != Never {
 		return
 	}
-	n.lrn.source = n.nextSource()
-	if n.lrn.source == NoSeat {
+	n.learner.source = n.nextSource()
+	if n.learner.source == NoSeat {
 		return
 	}
-	n.send(n.lrn.source, &Fetch{From: n.lrn.commit + 1, Through: n.lrn.commit + 1})
+	n.send(n.learner.source, &Fetch{From: n.learner.commit + 1, Through: n.learner.commit + 1})
 	if !n.votes() {
-		n.tellVote(n.lrn.source)
+		n.tellVote(n.learner.source)
 	}
 }
 
 // sources are the nodes to learn from: voters, and whoever is in a later epoch.
 func (n *Node) sources() SeatSet {
-	sources := n.id.voters
-	for seat := range Seat(len(n.lrn.peers)) {
+	sources := n.identity.voters
+	for seat := range Seat(len(n.learner.peers)) {
 		if n.ahead(seat) {
 			sources = sources.With(seat)
 		}
@@ -208,9 +208,9 @@ func (n *Node) sources() SeatSet {
 
 // nextSource is the next of them after the last one.
 func (n *Node) nextSource() Seat {
-	seats, sources := Seat(len(n.lrn.peers)), n.sources()
+	seats, sources := Seat(len(n.learner.peers)), n.sources()
 	for k := Seat(1); k <= seats; k++ {
-		seat := (n.lrn.source%seats + k) % seats
+		seat := (n.learner.source%seats + k) % seats
 		if seat != n.cfg.Self && sources.Has(seat) {
 			return seat
 		}
@@ -220,8 +220,8 @@ func (n *Node) nextSource() Seat {
 
 // onFetch lets the host send chosen entries; the bytes don't pass through core.
 func (n *Node) onFetch(env *Envelope, m *Fetch) {
-	through := min(m.Through, n.lrn.commit)
-	for _, u := range n.acc.damage.unknown {
+	through := min(m.Through, n.learner.commit)
+	for _, u := range n.acceptor.damage.unknown {
 		through = min(through, u.Instance-1)
 	}
 	if m.From == 0 || m.From > through {
@@ -229,32 +229,32 @@ func (n *Node) onFetch(env *Envelope, m *Fetch) {
 	}
 	reply := n.envelope(env.From, nil)
 	reply.ToInc = env.FromInc
-	n.eff.Feed = append(n.eff.Feed, Feed{Envelope: reply, From: m.From, Through: through, Commit: n.lrn.commit})
+	n.effects.Feed = append(n.effects.Feed, Feed{Envelope: reply, From: m.From, Through: through, Commit: n.learner.commit})
 }
 
 // onEntries installs chosen entries (spec: CatchUp). Never on a master: what it
 // reports as committed it must have counted in its own ballot. An entry of a
 // higher ballot stays: it holds the same value.
 func (n *Node) onEntries(from Seat, m *Entries) {
-	if n.pro.role == RoleMaster || !consecutiveEntries(m.Entries) {
-		n.refuse("entries for a master or with a hole")
+	if n.proposer.role == RoleMaster || !consecutiveEntries(m.Entries) {
+		n.countRefusal("entries for a master or with a hole")
 		return
 	}
-	before := n.lrn.commit
-	n.lrn.peers[from].owes = 0
+	before := n.learner.commit
+	n.learner.peers[from].unansweredSince = 0
 	for k := range m.Entries {
-		if !n.install(&m.Entries[k]) {
+		if !n.appendChosen(&m.Entries[k]) {
 			break
 		}
 	}
-	n.lrn.peers[from].commit = max(n.lrn.peers[from].commit, m.Commit)
-	n.lrn.wanted = max(n.lrn.wanted, m.Commit)
-	if n.lrn.commit == before {
+	n.learner.peers[from].commit = max(n.learner.peers[from].commit, m.Commit)
+	n.learner.fetchThrough = max(n.learner.fetchThrough, m.Commit)
+	if n.learner.commit == before {
 		return
 	}
-	n.answered()
-	n.trace(Event{Action: ActCatchUp, Instance: n.lrn.commit, From: from})
-	n.unpark(n.acc.promised)
+	n.adaptFetchTimeout()
+	n.trace(Event{Action: ActCatchUp, Instance: n.learner.commit, From: from})
+	n.unpark(n.acceptor.promised)
 	n.fetchMore(from)
 }
 
@@ -262,13 +262,13 @@ func (n *Node) onEntries(from Seat, m *Entries) {
 // waits to stand for election may do so now.
 func (n *Node) fetchMore(from Seat) {
 	switch {
-	case n.lrn.commit < n.lrn.wanted:
+	case n.learner.commit < n.learner.fetchThrough:
 		n.fetch(from)
-	case n.pro.role != RoleLearner && !n.lrn.rebuilding: // a node that rebuilds its store still needs a snapshot
-		n.lrn.fetchUntil = Never
-		if n.els.eager {
-			n.els.eager = false
-			n.els.standAt = min(n.els.standAt, n.now.Add(n.jitter()/8))
+	case n.proposer.role != RoleLearner && !n.learner.rebuilding: // a node that rebuilds its store still needs a snapshot
+		n.learner.fetchDeadline = Never
+		if n.election.campaignWhenCaughtUp {
+			n.election.campaignWhenCaughtUp = false
+			n.election.campaignAt = min(n.election.campaignAt, n.now.Add(n.jitter()/8))
 		}
 	}
 }
@@ -277,29 +277,29 @@ func consecutiveEntries(entries []Entry) bool {
 	return len(entries) > 0 && consecutive(entries, entries[0].Instance)
 }
 
-// install takes in one chosen entry; false if it leaves a gap.
-func (n *Node) install(e *Entry) bool {
-	if e.Instance <= n.lrn.commit {
+// appendChosen takes in one chosen entry; false if it leaves a gap.
+func (n *Node) appendChosen(e *Entry) bool {
+	if e.Instance <= n.learner.commit {
 		return true
 	}
-	if e.Instance != n.lrn.commit+1 {
+	if e.Instance != n.learner.commit+1 {
 		return false
 	}
-	own := n.acc.at(e.Instance)
+	own := n.acceptor.entry(e.Instance)
 	if own != nil && !own.ballot.Less(e.Ballot) {
 		if !bytes.Equal(own.value, e.Value) {
-			n.refuse("chosen entry differs from one of a higher ballot")
+			n.countRefusal("chosen entry differs from one of a higher ballot")
 			return false
 		}
 	} else {
-		if n.acc.promised.Less(e.Ballot) && n.keepsPromises() {
+		if n.acceptor.promised.Less(e.Ballot) && n.keepsPromises() {
 			n.promise(e.Ballot) // what is chosen there was promised by a quorum
 			n.trace(Event{Action: ActFollow, Ballot: e.Ballot, From: NoSeat})
 		}
 		n.append(Record{Kind: RecordAccepted, Instance: e.Instance, Ballot: e.Ballot, Bytes: e.Value})
 	}
 	n.noteChosen(e.Instance, e.Value)
-	n.passCommit(e.Instance)
+	n.setCommit(e.Instance)
 	n.trace(Event{Action: ActTake, Instance: e.Instance, Ballot: e.Ballot, Digest: e.Value.Digest()})
 	return true
 }
@@ -307,5 +307,5 @@ func (n *Node) install(e *Entry) bool {
 // keepsPromises reports whether this node is a voter, was one, or is about to be: then its promise
 // is at or above the ballots of its entries, which is how it tells what damage may have taken.
 func (n *Node) keepsPromises() bool {
-	return n.id.member != 0 || !n.acc.promised.IsZero() || n.entering()
+	return n.identity.member != 0 || !n.acceptor.promised.IsZero() || n.entering()
 }

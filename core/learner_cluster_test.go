@@ -23,7 +23,7 @@ func TestFetch_WhoIsDeafIsNotAskedForEver(t *testing.T) {
 		c.run(10 * time.Millisecond)
 	}
 	want := m.node.Commit()
-	c.until("what was missed came from another peer", 5*fetchWait, func() bool { return behind.node.Commit() >= want })
+	c.until("what was missed came from another peer", 5*minFetchTimeout, func() bool { return behind.node.Commit() >= want })
 	require.Equal(t, RoleMaster, m.node.Role())
 }
 

@@ -50,7 +50,7 @@ func TestFetch_AsksTheNextOneEvenIfTheMasterIsHeard(t *testing.T) {
 	for k, want := range []Seat{2, 1, 2} {
 		beat(uint64(k) + 2)
 		require.Equal(t, NoSeat, asked(), "an answer is awaited")
-		s.wait(fetchWait<<k - time.Millisecond)
+		s.wait(minFetchTimeout<<k - time.Millisecond)
 		require.Equal(t, NoSeat, asked(), "an answer is awaited longer each time")
 		s.wait(time.Millisecond)
 		require.Equal(t, want, asked())
@@ -142,10 +142,10 @@ func TestFetch_WhoGivesNothingTellsInVain(t *testing.T) {
 		from := s.now
 		c.meanwhile(s)
 		s.n.now = from.Add(testLease/2) - 1
-		require.False(t, s.n.tellsInVain(2), what)
+		require.False(t, s.n.withholdsEntries(2), what)
 		s.n.now++
-		require.Equal(t, c.vain, s.n.tellsInVain(2), what)
-		require.False(t, s.n.tellsInVain(1), "it said nothing")
+		require.Equal(t, c.vain, s.n.withholdsEntries(2), what)
+		require.False(t, s.n.withholdsEntries(1), "it said nothing")
 	}
 }
 
@@ -160,7 +160,7 @@ func TestFetch_EndsWithTheHighestNumberHeardOf(t *testing.T) {
 	s.hear(1, &Entries{Commit: 3, Entries: []Entry{{3, b1, val("v")}}})
 	for range 5 {
 		require.Nil(t, sent[*Fetch](s.eff.Send))
-		s.wait(fetchWait)
+		s.wait(minFetchTimeout)
 	}
 }
 
@@ -186,7 +186,7 @@ func TestCatchUp_WhatIsParkedBehindItIsAccepted(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1}})
 	s.hear(1, &Accept{B: b1, First: 1, From: 3, Values: []Value{val("3"), val("4")}})
 	s.hear(1, &Entries{Commit: 2, Entries: []Entry{{1, b1, val("1")}, {2, b1, val("2")}}})
-	require.Equal(t, []Entry{{3, b1, val("3")}, {4, b1, val("4")}}, s.n.acc.suffix(3))
+	require.Equal(t, []Entry{{3, b1, val("3")}, {4, b1, val("4")}}, s.n.acceptor.suffix(3))
 	require.Len(t, s.eff.Append, 4)
 }
 
@@ -242,5 +242,5 @@ func TestFetch_PatienceLearnsFromAnswersOnly(t *testing.T) {
 	beat(2)
 	s.hear(1, &Entries{Commit: 2, Entries: []Entry{{2, b1, val("y")}}})
 	require.Equal(t, Instance(2), s.n.Commit())
-	require.Less(t, s.n.lrn.patience, fetchWait)
+	require.Less(t, s.n.learner.fetchTimeout, minFetchTimeout)
 }

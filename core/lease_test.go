@@ -55,7 +55,7 @@ func TestGrant_IsToldAtOnceOnlyInADurableBallot(t *testing.T) {
 	s.wait(2 * time.Minute)
 	s.hear(1, &Prepare{B: b1, From: 1})
 	s.hear(2, &Prepare{B: b2, From: 1})
-	s.step(Durable{Through: s.n.log.position - 1})
+	s.step(Durable{Through: s.n.log.lastPosition - 1})
 	s.hear(2, &Heartbeat{B: b2, Round: 1, Period: testLease, First: 1})
 	require.Nil(t, sent[*HeartbeatReply](s.eff.Send))
 	require.NotNil(t, sent[*HeartbeatReply](s.eff.SendAfterSync))

@@ -6,10 +6,10 @@ import "time"
 // chosen than it knows, because a quorum may have promised more, because it
 // gets nothing done, or because it is told to.
 
-// lift is a master's wait before it raises its ballot over a promise it heard of.
-type lift struct {
-	over Ballot  // the highest promise heard of; zero: none
-	at   Instant // nothing of over's owner heard until then: raise
+// ballotBump is a master's wait before it raises its ballot over a promise it heard of.
+type ballotBump struct {
+	higherPromise Ballot  // the highest promise heard of; zero: none
+	dueAt         Instant // nothing of over's owner heard until then: raise
 }
 
 // onHigherCommit: somebody holds a longer chosen prefix. The master leaves its
@@ -18,83 +18,83 @@ type lift struct {
 // can be chosen.
 func (n *Node) onHigherCommit(from Seat, commit Instance) {
 	n.heardCommit(from, commit)
-	if n.tellsInVain(from) && commit < n.pro.barrier && n.canChoose() {
+	if n.withholdsEntries(from) && commit < n.proposer.barrier && n.canChoose() {
 		return
 	}
-	n.leaveForHigher()
+	n.leaveForHigherBallot()
 	n.heardCommit(from, commit) // no master any more, it asks
-	n.standWhenCaughtUp()
+	n.campaignWhenCaughtUp()
 }
 
 // canChoose reports whether there may still be votes enough for the oldest proposal: a peer
 // that holds its instance as chosen has none for it. A majority promised without such peers, but
 // a datacentre may have nobody else.
 func (n *Node) canChoose() bool {
-	votes := n.id.voters
-	for seat := range n.lrn.peers {
-		if n.lrn.peers[seat].commit > n.lrn.commit {
+	votes := n.identity.voters
+	for seat := range n.learner.peers {
+		if n.learner.peers[seat].commit > n.learner.commit {
 			votes &^= SeatSet(0).With(Seat(seat))
 		}
 	}
 	return n.quorum().Met(votes)
 }
 
-// leaveForHigher leaves the ballot but lets its clients wait for a higher one.
-func (n *Node) leaveForHigher() {
+// leaveForHigherBallot leaves the ballot but lets its clients wait for a higher one.
+func (n *Node) leaveForHigherBallot() {
 	n.leaveBallot()
-	n.pro.leftUntil = n.now.Add(n.cfg.LeasePeriod)
+	n.proposer.carriedUntil = n.now.Add(n.cfg.LeasePeriod)
 }
 
 // onHigherPromise: an acceptor promised over this master's ballot. Raising at
 // once would let two live masters overtake each other for ever; so wait one
 // time-out in which that ballot's owner proposes nothing.
 func (n *Node) onHigherPromise(promised Ballot) {
-	if !n.pro.ballot.Less(promised) {
+	if !n.proposer.ballot.Less(promised) {
 		return
 	}
-	if n.pro.lift.over.Less(promised) {
-		n.pro.lift = lift{over: promised, at: n.now.Add(n.cfg.LeasePeriod * 2 / 5)}
+	if n.proposer.bump.higherPromise.Less(promised) {
+		n.proposer.bump = ballotBump{higherPromise: promised, dueAt: n.now.Add(n.cfg.LeasePeriod * 2 / 5)}
 	}
 }
 
 // heardProposer notes that the owner of ballot b is alive and proposing in it.
 func (n *Node) heardProposer(b Ballot) {
-	if n.pro.role == RoleMaster && !n.pro.lift.over.IsZero() && !b.Less(n.pro.lift.over) {
-		n.pro.lift.at = n.now.Add(n.cfg.LeasePeriod * 2 / 5)
+	if n.proposer.role == RoleMaster && !n.proposer.bump.higherPromise.IsZero() && !b.Less(n.proposer.bump.higherPromise) {
+		n.proposer.bump.dueAt = n.now.Add(n.cfg.LeasePeriod * 2 / 5)
 	}
 }
 
-// raise stands above the promise that is in the way; the grantees of this
+// bumpBallot stands above the promise that is in the way; the grantees of this
 // master let it.
-func (n *Node) raise() {
-	n.els.heard = max(n.els.heard, n.pro.lift.over.Round)
-	n.leaveForHigher()
-	n.standAfter(n.now, n.jitter())
-	if n.mayStand() {
-		n.startAsking()
+func (n *Node) bumpBallot() {
+	n.election.highestRound = max(n.election.highestRound, n.proposer.bump.higherPromise.Round)
+	n.leaveForHigherBallot()
+	n.campaignAfter(n.now, n.jitter())
+	if n.mayCampaign() {
+		n.startPreVote()
 	}
 }
 
-// giveUp ends mastership because it leads nowhere. For two lease periods this
+// stepDownAndBackOff ends mastership because it leads nowhere. For two lease periods this
 // node neither asks nor stands, or its old grants would elect it again for ever
 // while a healthy peer waits.
-func (n *Node) giveUp() {
-	if n.pro.role == RoleMaster && n.lrn.commit < n.pro.barrier {
-		n.els.vain++ // what it had to propose again may need longer than it had
+func (n *Node) stepDownAndBackOff() {
+	if n.proposer.role == RoleMaster && n.learner.commit < n.proposer.barrier {
+		n.election.failedElections++ // what it had to propose again may need longer than it had
 	}
 	n.stepDown()
-	if n.lse.grant.Member == n.id.member {
-		n.lse.grantEnd = 0 // its lease is revoked, the grant to itself is void
-		n.trace(Event{Action: ActDrop, Ballot: n.lse.grant})
+	if n.lease.grant.Member == n.identity.member {
+		n.lease.grantEnd = 0 // its lease is revoked, the grant to itself is void
+		n.trace(Event{Action: ActDrop, Ballot: n.lease.grant})
 	}
-	n.els.abstainTo = n.now.Add(2 * n.cfg.LeasePeriod)
-	n.standAfter(n.now, n.jitter())
+	n.election.abstainUntil = n.now.Add(2 * n.cfg.LeasePeriod)
+	n.campaignAfter(n.now, n.jitter())
 }
 
 func (n *Node) onDropMaster() {
-	if n.pro.role == RoleMaster {
-		n.els.fit.shy = true
-		n.giveUp()
+	if n.proposer.role == RoleMaster {
+		n.election.readiness.declined = true
+		n.stepDownAndBackOff()
 	}
 }
 
@@ -102,53 +102,55 @@ func (n *Node) onDropMaster() {
 // anything done: a lease, and its oldest proposal chosen in time.
 func (n *Node) tickMaster() {
 	switch {
-	case n.now >= n.lse.mustBy, n.stalled():
-		n.giveUp()
+	case n.now >= n.lease.stepDownAt, n.stalled():
+		n.stepDownAndBackOff()
 		return
-	case !n.pro.lift.over.IsZero() && n.now >= n.pro.lift.at:
-		n.raise()
+	case !n.proposer.bump.higherPromise.IsZero() && n.now >= n.proposer.bump.dueAt:
+		n.bumpBallot()
 		return
 	}
-	if n.lrn.commit >= n.pro.barrier {
-		n.pro.left = n.pro.left[:0] // their instances are chosen: apply answers
-		n.lse.mustBy = min(n.lse.mustBy, n.now.Add(n.cfg.LeasePeriod))
+	if n.learner.commit >= n.proposer.barrier {
+		n.proposer.carried = n.proposer.carried[:0] // their instances are chosen: apply answers
+		n.lease.stepDownAt = min(n.lease.stepDownAt, n.now.Add(n.cfg.LeasePeriod))
 	}
 	n.fillToBoundary()
 	if n.tickHandOver() {
 		return
 	}
 	n.tickDoubt()
-	if n.now >= n.lse.nextAt {
+	if n.now >= n.lease.heartbeatAt {
 		n.heartbeat()
 		n.raiseVersion()
 		n.waiveLostDisks()
 		n.callJoining()
-		n.pro.admit.due = true
+		n.proposer.admissions.due = true
 	}
 	n.tickAdmissions()
-	if n.now >= n.pro.noticeAt {
-		n.noticeCommit()
+	if n.now >= n.proposer.noticeAt {
+		n.sendCommitNotice()
 	}
 }
 
 func (n *Node) stalled() bool {
-	return len(n.pro.props) > 0 && n.now >= n.pro.props[0].since.Add(n.patience())
+	return len(n.proposer.inFlight) > 0 && n.now >= n.proposer.inFlight[0].proposedAt.Add(n.stallTimeout())
 }
 
-// patience is how long a master waits for its first lease, and for its oldest proposal:
+// stallTimeout is how long a master waits for its first lease, and for its oldest proposal:
 // one period, and longer after those who were elected and got nothing chosen.
-func (n *Node) patience() time.Duration { return n.cfg.LeasePeriod << min(n.els.vain, maxVain) }
+func (n *Node) stallTimeout() time.Duration {
+	return n.cfg.LeasePeriod << min(n.election.failedElections, maxTimeoutDoublings)
+}
 
 func (n *Node) masterWake() Instant {
-	wake := min(n.lse.nextAt, n.pro.noticeAt, n.lse.mustBy)
-	if len(n.pro.props) > 0 {
-		wake = min(wake, n.pro.props[0].since.Add(n.patience()))
+	wake := min(n.lease.heartbeatAt, n.proposer.noticeAt, n.lease.stepDownAt)
+	if len(n.proposer.inFlight) > 0 {
+		wake = min(wake, n.proposer.inFlight[0].proposedAt.Add(n.stallTimeout()))
 	}
-	if !n.pro.lift.over.IsZero() {
-		wake = min(wake, n.pro.lift.at)
+	if !n.proposer.bump.higherPromise.IsZero() {
+		wake = min(wake, n.proposer.bump.dueAt)
 	}
-	if n.pro.hand.on {
-		wake = min(wake, n.pro.hand.until, n.pro.hand.pushAt)
+	if n.proposer.handOver.active {
+		wake = min(wake, n.proposer.handOver.deadline, n.proposer.handOver.heartbeatAt)
 	}
 	return wake
 }

@@ -10,19 +10,19 @@ import (
 // safety argument is in DESIGN.md, Locality: agreement rests on the majority alone;
 // what one datacentre can prove rests on the rest.
 type locality struct {
-	chosen Setting // what the control entries up to the commit index come to
-	quorum Quorum  // what it asks for
+	setting Setting // what the control entries up to the commit index come to
+	quorum  Quorum  // what it asks for
 
 	// As a master: the last instance of this ballot that holds a waiver, and the
 	// tickets that wait for one.
-	last    Instance
-	waiting []awaited
+	lastWaiver Instance
+	waiting    []waiverRequest
 }
 
-// awaited is an operator's ticket, done when the instance is chosen.
-type awaited struct {
-	at     Instance
-	ticket Ticket
+// waiverRequest is an operator's ticket, done when the instance is chosen.
+type waiverRequest struct {
+	instance  Instance
+	requestID Ticket
 }
 
 // maxWaivers is how many waivers may wait to be chosen above the window: with a
@@ -30,7 +30,7 @@ type awaited struct {
 const maxWaivers = MaxSeats
 
 // zone returns the voters of a datacentre.
-func (n *Node) zone(datacentre string) SeatSet { return n.mem.zone(datacentre, n.SeatOf) }
+func (n *Node) zone(datacentre string) SeatSet { return n.members.zone(datacentre, n.SeatOf) }
 
 func (m Membership) zone(datacentre string, seatOf func(string) Seat) (zone SeatSet) {
 	for _, v := range m.Voters {
@@ -57,12 +57,12 @@ func (m Membership) updateQuorum(rule Rule, waived []string, seatOf func(string)
 	return q
 }
 
-// recount computes the rule anew, after the setting or the voters changed.
-func (n *Node) recount() {
-	if n.id.genesis == nil {
+// updateQuorum computes the rule anew, after the setting or the voters changed.
+func (n *Node) updateQuorum() {
+	if n.identity.genesis == nil {
 		return
 	}
-	n.loc.quorum = n.mem.updateQuorum(n.id.genesis.Rule, n.loc.chosen.Waived, n.SeatOf)
+	n.locality.quorum = n.members.updateQuorum(n.identity.genesis.Rule, n.locality.setting.Waived, n.SeatOf)
 }
 
 // quorum is the rule by which the oldest instance in flight is chosen. A waiver in it
@@ -73,32 +73,32 @@ func (n *Node) quorum() Quorum {
 	if n.pastUpdates() {
 		return n.electorate()
 	}
-	if n.loc.last <= n.lrn.commit {
-		return n.loc.quorum
+	if n.locality.lastWaiver <= n.learner.commit {
+		return n.locality.quorum
 	}
-	waived := n.loc.chosen.Waived
+	waived := n.locality.setting.Waived
 	for k, w := range n.waivers {
 		switch {
 		case k == 0:
-			waived = n.loc.chosen.After(n.lrn.commit+1, w).Waived
-		case w.Waived && n.waiverCounts(n.pro.props[k].votes):
+			waived = n.locality.setting.After(n.learner.commit+1, w).Waived
+		case w.Waived && n.waiverCounts(n.proposer.inFlight[k].votes):
 			waived = append(slices.Clone(waived), w.Datacentre)
 		}
 	}
-	return n.mem.updateQuorum(n.id.genesis.Rule, waived, n.SeatOf)
+	return n.members.updateQuorum(n.identity.genesis.Rule, waived, n.SeatOf)
 }
 
 // Awaited names the datacentres that keep this master's oldest proposal from being chosen,
 // though a majority has had the time to answer, and did: an operator may waive them.
 func (n *Node) Awaited() (datacentres []string) {
-	if len(n.pro.props) == 0 || n.id.genesis.Rule != RuleLocality {
+	if len(n.proposer.inFlight) == 0 || n.identity.genesis.Rule != RuleLocality {
 		return nil
 	}
-	oldest, quorum := &n.pro.props[0], n.quorum()
-	if n.now < oldest.since.Add(n.cfg.LeasePeriod/4) || !n.electorate().Met(oldest.votes) {
+	oldest, quorum := &n.proposer.inFlight[0], n.quorum()
+	if n.now < oldest.proposedAt.Add(n.cfg.LeasePeriod/4) || !n.electorate().Met(oldest.votes) {
 		return nil
 	}
-	for _, dc := range n.mem.Datacentres() {
+	for _, dc := range n.members.Datacentres() {
 		if zone := n.zone(dc); oldest.votes&zone == 0 && slices.Contains(quorum.zones, zone) {
 			datacentres = append(datacentres, dc)
 		}
@@ -116,29 +116,29 @@ func (n *Node) waiverCounts(votes SeatSet) bool {
 // here on, and is kept; a barrier may show that a damaged log has everything again.
 func (n *Node) noteChosen(i Instance, v Value) {
 	if b, ok := v.Barrier(); ok {
-		n.acc.damage.passed(b)
+		n.acceptor.damage.onBarrier(b)
 	}
 	if !v.Sets() {
 		return
 	}
-	s, err := n.loc.chosen.with(i, v)
+	s, err := n.locality.setting.with(i, v)
 	if err != nil {
-		n.refuse("malformed control entry")
+		n.countRefusal("malformed control entry")
 		return
 	}
-	n.takeSetting(s)
+	n.adoptSetting(s)
 }
 
-// takeSetting takes over what a chosen entry led to, or a snapshot had. It goes to the
+// adoptSetting takes over what a chosen entry led to, or a snapshot had. It goes to the
 // log: the entry that holds the waiver will be collapsed one day.
-func (n *Node) takeSetting(s Setting) {
-	if s.At <= n.loc.chosen.At {
+func (n *Node) adoptSetting(s Setting) {
+	if s.At <= n.locality.setting.At {
 		return
 	}
-	n.loc.chosen = s
-	n.recount()
+	n.locality.setting = s
+	n.updateQuorum()
 	n.append(Record{Kind: RecordSetting, Bytes: EncodeSetting(nil, s)})
-	n.trace(Event{Action: ActSetting, Instance: n.lrn.commit})
+	n.trace(Event{Action: ActSetting, Instance: n.learner.commit})
 }
 
 // restoreSetting takes in what the log or the state machine kept.
@@ -147,7 +147,7 @@ func (n *Node) restoreSetting(setting []byte) error {
 	if err != nil {
 		return err
 	}
-	n.loc.chosen = s
+	n.locality.setting = s
 	return nil
 }
 
@@ -156,45 +156,45 @@ func (n *Node) restoreSetting(setting []byte) error {
 // site is lost.
 func (n *Node) onWaive(in Waive) {
 	if o := n.waiveRefused(in); o != done {
-		n.outcome(in.Ticket, o)
+		n.answerOperator(in.Ticket, o)
 		return
 	}
 	s, at := n.newestSetting()
 	if s.Has(in.Datacentre) != in.Waived || slices.Contains(s.Provisional, in.Datacentre) {
-		if !n.roomForWaiver() {
-			n.outcome(in.Ticket, refused("too many waivers wait to be chosen"))
+		if !n.hasSlotForWaiver() {
+			n.answerOperator(in.Ticket, refused("too many waivers wait to be chosen"))
 			return
 		}
 		at = n.proposeWaiver(Waiver{Datacentre: in.Datacentre, Waived: in.Waived})
 	}
-	if at <= n.lrn.commit {
-		n.outcome(in.Ticket, done)
+	if at <= n.learner.commit {
+		n.answerOperator(in.Ticket, done)
 		return
 	}
-	n.loc.waiting = append(n.loc.waiting, awaited{at, in.Ticket})
+	n.locality.waiting = append(n.locality.waiting, waiverRequest{at, in.Ticket})
 }
 
-// roomForWaiver reports whether acceptors would take one more, behind all that is to be proposed.
-func (n *Node) roomForWaiver() bool {
-	return n.nextInstance()+Instance(len(n.pro.again)) <= n.proposable()
+// hasSlotForWaiver reports whether acceptors would take one more, behind all that is to be proposed.
+func (n *Node) hasSlotForWaiver() bool {
+	return n.nextInstance()+Instance(len(n.proposer.backlog)) <= n.proposable()
 }
 
-func (n *Node) outcome(t Ticket, o Outcome) {
+func (n *Node) answerOperator(t Ticket, o Outcome) {
 	o.Ticket = t
-	n.eff.Outcomes = append(n.eff.Outcomes, o)
+	n.effects.Outcomes = append(n.effects.Outcomes, o)
 }
 
 // waiveRefused says why an operator's order can't be taken here; done if it can.
 func (n *Node) waiveRefused(in Waive) Outcome {
-	g := n.id.genesis
+	g := n.identity.genesis
 	switch {
 	case g == nil:
 		return notMaster
 	case g.Rule != RuleLocality:
 		return refused("this cluster counts by majority: there is nothing to waive")
-	case !slices.Contains(n.mem.Datacentres(), in.Datacentre):
-		return refused("no voter is in datacentre %q; there are %s", in.Datacentre, strings.Join(n.mem.Datacentres(), " "))
-	case n.pro.role != RoleMaster:
+	case !slices.Contains(n.members.Datacentres(), in.Datacentre):
+		return refused("no voter is in datacentre %q; there are %s", in.Datacentre, strings.Join(n.members.Datacentres(), " "))
+	case n.proposer.role != RoleMaster:
 		return notMaster
 	case n.pastUpdates() || !in.Waived && (n.changing() || n.inFlight(KindMembers)): // a majority alone might choose it
 		return votersChanging
@@ -204,11 +204,11 @@ func (n *Node) waiveRefused(in Waive) Outcome {
 }
 
 // newestSetting returns the setting that this master's log leads to, and the instance
-// of its newest waiver if that is still in flight. None waits in again: see mayPropose.
+// of its newest waiver if that is still in flight. None waits in again: see mayProposeBacklog.
 func (n *Node) newestSetting() (s Setting, at Instance) {
-	s = n.loc.chosen
+	s = n.locality.setting
 	for k, w := range n.waivers {
-		at = n.lrn.commit + 1 + Instance(k)
+		at = n.learner.commit + 1 + Instance(k)
 		s = s.After(at, w)
 	}
 	return s, at
@@ -217,8 +217,8 @@ func (n *Node) newestSetting() (s Setting, at Instance) {
 // waivers yields the waivers in flight, each with its place among the proposals. One
 // that can't be read changes nothing.
 func (n *Node) waivers(yield func(k int, w Waiver) bool) {
-	for k := range n.pro.props {
-		v := n.acc.held[k].value
+	for k := range n.proposer.inFlight {
+		v := n.acceptor.accepted[k].value
 		if v.Kind() != KindLocality {
 			continue
 		}
@@ -232,65 +232,65 @@ func (n *Node) waivers(yield func(k int, w Waiver) bool) {
 // reported, before the barrier if that hasn't left yet.
 func (n *Node) proposeWaiver(w Waiver) Instance {
 	v := WaiverValue(w)
-	at := n.lrn.commit + Instance(len(n.pro.props)+len(n.pro.again)) + 1
-	if last := len(n.pro.again) - 1; last >= 0 {
-		n.pro.again = slices.Insert(n.pro.again, last, Entry{Value: v})
-		n.pro.barrier++
+	at := n.learner.commit + Instance(len(n.proposer.inFlight)+len(n.proposer.backlog)) + 1
+	if last := len(n.proposer.backlog) - 1; last >= 0 {
+		n.proposer.backlog = slices.Insert(n.proposer.backlog, last, Entry{Value: v})
+		n.proposer.barrier++
 		at--
 	} else {
-		n.pro.again = []Entry{{Value: v}}
+		n.proposer.backlog = []Entry{{Value: v}}
 	}
-	n.proposeAgain()
+	n.proposeBacklog()
 	return at
 }
 
-// mayPropose says whether the next of the values that an election left may be
+// mayProposeBacklog says whether the next of the values that an election left may be
 // proposed: within the window, or if it leads to a waiver.
-func (n *Node) mayPropose() bool {
+func (n *Node) mayProposeBacklog() bool {
 	if n.nextInstance() > n.proposable() {
 		return false
 	}
-	return n.Fits(len(n.pro.again[0].Value)) && len(n.pro.props) < int(n.alpha()) ||
-		slices.ContainsFunc(n.pro.again, func(e Entry) bool { return e.Value.Kind() == KindLocality })
+	return n.Fits(len(n.proposer.backlog[0].Value)) && len(n.proposer.inFlight) < int(n.alpha()) ||
+		slices.ContainsFunc(n.proposer.backlog, func(e Entry) bool { return e.Value.Kind() == KindLocality })
 }
 
-// reach is how far above its commit index an acceptor takes a value of a kind.
-func (n *Node) reach(kind byte) Instance {
-	delta := n.id.genesis.ChangeDelay()
+// acceptWindow is how far above its commit index an acceptor takes a value of a kind.
+func (n *Node) acceptWindow(kind byte) Instance {
+	delta := n.identity.genesis.ChangeDelay()
 	if kind == KindLocality || kind == KindNoop {
 		return delta
 	}
 	return min(2*n.alpha(), delta)
 }
 
-// settled ends the tickets whose waivers are chosen.
-func (n *Node) settled() {
-	n.loc.waiting = slices.DeleteFunc(n.loc.waiting, func(w awaited) bool {
-		if w.at > n.lrn.commit {
+// answerChosenWaivers ends the tickets whose waivers are chosen.
+func (n *Node) answerChosenWaivers() {
+	n.locality.waiting = slices.DeleteFunc(n.locality.waiting, func(w waiverRequest) bool {
+		if w.instance > n.learner.commit {
 			return false
 		}
-		n.outcome(w.ticket, done)
+		n.answerOperator(w.requestID, done)
 		return true
 	})
 }
 
-// unsettled ends the tickets that waited in a ballot which this master leaves.
-func (n *Node) unsettled() {
-	for _, w := range n.loc.waiting {
-		n.outcome(w.ticket, steppedDown)
+// failWaitingWaivers ends the tickets that waited in a ballot which this master leaves.
+func (n *Node) failWaitingWaivers() {
+	for _, w := range n.locality.waiting {
+		n.answerOperator(w.requestID, steppedDown)
 	}
-	n.loc.last, n.loc.waiting = 0, nil
+	n.locality.lastWaiver, n.locality.waiting = 0, nil
 }
 
 // Setting returns the setting in force, as far as this node knows what is
 // chosen.
-func (n *Node) Setting() Setting { return n.loc.chosen }
+func (n *Node) Setting() Setting { return n.locality.setting }
 
 // Rule returns the rule by which this cluster counts: the genesis', whatever the
 // configuration file says. A blank node shows its configuration's.
 func (n *Node) Rule() Rule {
-	if n.id.genesis == nil {
+	if n.identity.genesis == nil {
 		return n.cfg.Rule
 	}
-	return n.id.genesis.Rule
+	return n.identity.genesis.Rule
 }

@@ -48,7 +48,7 @@ func TestLocality_LeasesAndElectionsNeedAMajorityOnly(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{}).lead() // elected by n0 and n1
 	s.synced()
 	s.hear(1, &HeartbeatReply{B: s.n.Ballot(), Round: 1, Granted: true, Promised: s.n.Ballot()})
-	require.Positive(t, s.n.lse.end)
+	require.Positive(t, s.n.lease.end)
 	require.Zero(t, s.n.LeaseEnd(), "the barrier obeys the rule of updates: no reads before")
 }
 
@@ -194,8 +194,8 @@ func TestWaive_FitsBehindAFullWindow(t *testing.T) {
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 2*DefaultAlpha + 1})
 	require.Equal(t, Instance(2*DefaultAlpha+1), s.n.Commit())
 	require.Equal(t, []Outcome{{Ticket: 7}}, s.eff.Outcomes)
-	require.Equal(t, Instance(2*DefaultAlpha+2), s.n.pro.barrier)
-	require.Equal(t, BarrierValue(s.n.Ballot()), s.n.acc.at(s.n.pro.barrier).value)
+	require.Equal(t, Instance(2*DefaultAlpha+2), s.n.proposer.barrier)
+	require.Equal(t, BarrierValue(s.n.Ballot()), s.n.acceptor.entry(s.n.proposer.barrier).value)
 
 	// And an acceptor takes it, though it takes no update up there.
 	a := newSoloOf(t, twoSites(), Restored{})

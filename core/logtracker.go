@@ -4,39 +4,39 @@ import "time"
 
 // logTracker knows which appends are durable, and what hard state they carried.
 type logTracker struct {
-	position Position // of the newest append asked for
-	reached  Position // durable up to here
-	durable  hardMark // what a power loss now would leave
-	pending  []hardMark
+	lastPosition    Position   // of the newest append asked for
+	durablePosition Position   // durable up to here
+	durable         savedState // what a power loss now would leave
+	pending         []savedState
 }
 
-// hardMark is the hard state that append number position carried.
-type hardMark struct {
+// savedState is the hard state that append number position carried.
+type savedState struct {
 	position Position
 	promised Ballot
 	longest  time.Duration
 }
 
 func (l *logTracker) restore(r Restored) {
-	l.durable = hardMark{promised: r.Promised, longest: r.LongestLease}
+	l.durable = savedState{promised: r.Promised, longest: r.LongestLease}
 }
 
 func (l *logTracker) appended(promised Ballot, longest time.Duration) {
-	l.position++
+	l.lastPosition++
 	last := l.durable
 	if k := len(l.pending); k > 0 {
 		last = l.pending[k-1]
 	}
 	if last.promised != promised || last.longest != longest {
-		l.pending = append(l.pending, hardMark{l.position, promised, longest})
+		l.pending = append(l.pending, savedState{l.lastPosition, promised, longest})
 	}
 }
 
 func (l *logTracker) durableThrough(p Position) {
-	if p <= l.reached {
+	if p <= l.durablePosition {
 		return
 	}
-	l.reached = p
+	l.durablePosition = p
 	k := 0
 	for k < len(l.pending) && l.pending[k].position <= p {
 		l.durable = l.pending[k]
@@ -45,7 +45,7 @@ func (l *logTracker) durableThrough(p Position) {
 	l.pending = append(l.pending[:0], l.pending[k:]...)
 }
 
-// has reports whether the append at p would survive power loss.
-func (l *logTracker) has(p Position) bool {
-	return p <= l.reached
+// isDurable reports whether the append at p would survive power loss.
+func (l *logTracker) isDurable(p Position) bool {
+	return p <= l.durablePosition
 }

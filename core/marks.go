@@ -24,7 +24,7 @@ const (
 	MarkContent                     // all entries, at a freeze point
 )
 
-const markKinds = 2
+const digestKinds = 2
 
 // String returns the kind's name.
 func (k MarkKind) String() string {
@@ -58,25 +58,25 @@ func (v Verdict) String() string {
 // How many marks of each kind a node keeps, and puts into one message beside
 // those that somebody differs on.
 const (
-	keptMarks = 16
-	toldMarks = 2
+	keptDigests = 16
+	sentDigests = 2
 )
 
-// marks is what this node knows of the digests, by kind. Data nodes, whose
+// digestTable is what this node knows of the digests, by kind. Data nodes, whose
 // majority decides, are the voters: a witness applies as well, in its head tree.
-type marks struct {
-	kept     [markKinds][]ownMark // ascending
-	compared [markKinds]uint64    // answers of others that were held against own marks
-	verified [markKinds]Instance  // a majority agrees with this node there
-	doubt    [markKinds]Instance  // somebody differs there and no majority agrees; 0: none
-	verdict  Verdict              // what follows from the rest
-	reason   string               // of the last difference, for people
-	pointAt  Instant              // a master in doubt asks for the next freeze point then
-	points   int                  // for which it has asked so far
+type digestTable struct {
+	kept     [digestKinds][]keptDigest // ascending
+	compared [digestKinds]uint64       // answers of others that were held against own marks
+	verified [digestKinds]Instance     // a majority agrees with this node there
+	doubt    [digestKinds]Instance     // somebody differs there and no majority agrees; 0: none
+	verdict  Verdict                   // what follows from the rest
+	reason   string                    // of the last difference, for people
+	freezeAt Instant                   // a master in doubt asks for the next freeze point then
+	freezes  int                       // for which it has asked so far
 }
 
-// ownMark is a mark of this node's and what others have at that instance.
-type ownMark struct {
+// keptDigest is a mark of this node's and what others have at that instance.
+type keptDigest struct {
 	Mark
 	agree  SeatSet // have the same sum; this node, too
 	differ []seatSum
@@ -90,43 +90,43 @@ type seatSum struct {
 func (k MarkKind) index() int { return int(k) - 1 }
 
 // Verdict returns what the comparison of marks says of this node.
-func (n *Node) Verdict() Verdict { return n.mrk.verdict }
+func (n *Node) Verdict() Verdict { return n.digests.verdict }
 
 // Divergence tells people about the last difference of digests; "" if none was
 // ever seen.
-func (n *Node) Divergence() string { return n.mrk.reason }
+func (n *Node) Divergence() string { return n.digests.reason }
 
 // Compared returns how many digests of other nodes were held against own ones:
 // of apply chains, and of contents.
 func (n *Node) Compared() (chains, contents uint64) {
-	return n.mrk.compared[MarkChain.index()], n.mrk.compared[MarkContent.index()]
+	return n.digests.compared[MarkChain.index()], n.digests.compared[MarkContent.index()]
 }
 
 // trusted says whether this node may serve as far as the digests go.
-func (n *Node) trusted() bool { return n.mrk.verdict == VerdictNone }
+func (n *Node) trusted() bool { return n.digests.verdict == VerdictNone }
 
-// onMarks takes in new marks of the own state machine.
-func (n *Node) onMarks(marks []Mark) {
+// onDigests takes in new marks of the own state machine.
+func (n *Node) onDigests(marks []Mark) {
 	for _, m := range marks {
-		if m.Kind == 0 || m.Kind > markKinds || m.Instance > n.lrn.commit {
-			assertf("mark of kind %d at %d, commit index %d", m.Kind, m.Instance, n.lrn.commit)
+		if m.Kind == 0 || m.Kind > digestKinds || m.Instance > n.learner.commit {
+			assertf("mark of kind %d at %d, commit index %d", m.Kind, m.Instance, n.learner.commit)
 		}
-		kept := &n.mrk.kept[m.Kind.index()]
+		kept := &n.digests.kept[m.Kind.index()]
 		if k := len(*kept); k > 0 && m.Instance <= (*kept)[k-1].Instance {
 			continue // a restarted state machine may repeat itself
 		}
-		*kept = append(*kept, ownMark{Mark: m, agree: SeatSet(0).With(n.cfg.Self)})
-		if len(*kept) > keptMarks {
+		*kept = append(*kept, keptDigest{Mark: m, agree: SeatSet(0).With(n.cfg.Self)})
+		if len(*kept) > keptDigests {
 			*kept = slices.Delete(*kept, 0, 1)
 		}
 	}
 }
 
-func (n *Node) ownMark(kind MarkKind, i Instance) *ownMark {
-	if kind == 0 || kind > markKinds {
+func (n *Node) keptDigest(kind MarkKind, i Instance) *keptDigest {
+	if kind == 0 || kind > digestKinds {
 		return nil
 	}
-	kept := n.mrk.kept[kind.index()]
+	kept := n.digests.kept[kind.index()]
 	for k := range kept {
 		if kept[k].Instance == i {
 			return &kept[k]
@@ -135,23 +135,23 @@ func (n *Node) ownMark(kind MarkKind, i Instance) *ownMark {
 	return nil
 }
 
-// newestMarks are what a follower tells; the master holds them against its own.
-func (n *Node) newestMarks() []Mark {
+// newestDigests are what a follower tells; the master holds them against its own.
+func (n *Node) newestDigests() []Mark {
 	var out []Mark
-	for _, kept := range n.mrk.kept {
-		for _, m := range kept[max(0, len(kept)-toldMarks):] {
+	for _, kept := range n.digests.kept {
+		for _, m := range kept[max(0, len(kept)-sentDigests):] {
 			out = append(out, m.Mark)
 		}
 	}
 	return out
 }
 
-// markReports are what a master tells: its newest marks, and the newest of each
+// digestReports are what a master tells: its newest marks, and the newest of each
 // kind on which somebody differs, so that this one hears of it.
-func (n *Node) markReports() []MarkReport {
+func (n *Node) digestReports() []MarkReport {
 	var out []MarkReport
-	for _, kept := range n.mrk.kept {
-		newest := max(0, len(kept)-toldMarks)
+	for _, kept := range n.digests.kept {
+		newest := max(0, len(kept)-sentDigests)
 		for k := newest - 1; k >= 0; k-- {
 			if len(kept[k].differ) > 0 {
 				out = append(out, MarkReport{kept[k].Mark, n.ranks(kept[k].agree)})
@@ -165,32 +165,32 @@ func (n *Node) markReports() []MarkReport {
 	return out
 }
 
-// onReports is a follower's side: it learns what the master has, and who agrees
+// onMasterDigests is a follower's side: it learns what the master has, and who agrees
 // with that.
-func (n *Node) onReports(from Seat, reports []MarkReport) {
+func (n *Node) onMasterDigests(from Seat, reports []MarkReport) {
 	for _, r := range reports {
 		own := n.compare(from, r.Mark)
 		if own == nil {
 			continue
 		}
-		for rank, v := range n.mem.Voters {
+		for rank, v := range n.members.Voters {
 			if r.Agree.Has(Seat(rank)) {
-				own.note(n.SeatOf(v.Name), r.Sum, n.cfg.Self)
+				own.record(n.SeatOf(v.Name), r.Sum, n.cfg.Self)
 			}
 		}
-		n.judge(own)
+		n.updateVerdict(own)
 	}
 }
 
-// onPeerMarks is a master's side. A peer that differs is told at once.
-func (n *Node) onPeerMarks(from Seat, marks []Mark) {
+// onFollowerDigests is a master's side. A peer that differs is told at once.
+func (n *Node) onFollowerDigests(from Seat, marks []Mark) {
 	for _, m := range marks {
 		own := n.compare(from, m)
 		if own == nil {
 			continue
 		}
-		n.judge(own)
-		if n.pro.role != RoleMaster {
+		n.updateVerdict(own)
+		if n.proposer.role != RoleMaster {
 			return
 		}
 	}
@@ -198,22 +198,22 @@ func (n *Node) onPeerMarks(from Seat, marks []Mark) {
 
 // compare holds another node's mark against the own one of that instance; nil if
 // there is none any more, or not yet.
-func (n *Node) compare(from Seat, m Mark) *ownMark {
-	own := n.ownMark(m.Kind, m.Instance)
-	if own == nil || !n.id.voters.Has(from) {
+func (n *Node) compare(from Seat, m Mark) *keptDigest {
+	own := n.keptDigest(m.Kind, m.Instance)
+	if own == nil || !n.identity.voters.Has(from) {
 		return nil
 	}
-	if own.note(from, m.Sum, n.cfg.Self) {
-		n.mrk.compared[m.Kind.index()]++
-		if len(own.differ) > 0 && n.pro.role == RoleMaster {
-			n.lse.nextAt = n.now // a peer that differs is told at once
+	if own.record(from, m.Sum, n.cfg.Self) {
+		n.digests.compared[m.Kind.index()]++
+		if len(own.differ) > 0 && n.proposer.role == RoleMaster {
+			n.lease.heartbeatAt = n.now // a peer that differs is told at once
 		}
 	}
 	return own
 }
 
-// note writes down a seat's sum; true if that is news.
-func (m *ownMark) note(seat Seat, sum [16]byte, self Seat) bool {
+// record writes down a seat's sum; true if that is news.
+func (m *keptDigest) record(seat Seat, sum [16]byte, self Seat) bool {
 	at := slices.IndexFunc(m.differ, func(d seatSum) bool { return d.seat == seat })
 	switch {
 	case seat == self, sum == m.Sum && m.agree.Has(seat), at >= 0 && m.differ[at].sum == sum:
@@ -231,7 +231,7 @@ func (m *ownMark) note(seat Seat, sum [16]byte, self Seat) bool {
 }
 
 // majorityElse reports whether a majority agrees on one other sum.
-func (m *ownMark) majorityElse(data Quorum) bool {
+func (m *keptDigest) majorityElse(data Quorum) bool {
 	for _, d := range m.differ {
 		var same SeatSet
 		for _, e := range m.differ {
@@ -246,62 +246,62 @@ func (m *ownMark) majorityElse(data Quorum) bool {
 	return false
 }
 
-// judge draws the conclusion from one mark: with a majority on this node's side
+// updateVerdict draws the conclusion from one mark: with a majority on this node's side
 // it is verified there; with one on another sum it is the odd one; with a
 // difference and no majority nobody knows. What lies below a verified mark of
 // the kind is history.
-func (n *Node) judge(m *ownMark) {
-	k, data := m.Kind.index(), Majority(n.id.voters)
+func (n *Node) updateVerdict(m *keptDigest) {
+	k, data := m.Kind.index(), Majority(n.identity.voters)
 	switch {
 	case data.Met(m.agree):
 		n.verify(m)
-	case m.Instance <= n.mrk.verified[k] || len(m.differ) == 0:
+	case m.Instance <= n.digests.verified[k] || len(m.differ) == 0:
 	case m.majorityElse(data):
-		n.mrk.reason = fmt.Sprintf("%v at %d: this node has %x, a majority has %x", m.Kind, m.Instance, m.Sum[:4], m.differ[0].sum[:4])
-		n.goAstray()
+		n.digests.reason = fmt.Sprintf("%v at %d: this node has %x, a majority has %x", m.Kind, m.Instance, m.Sum[:4], m.differ[0].sum[:4])
+		n.setDiverged()
 	default:
-		n.mrk.reason = fmt.Sprintf("%v at %d: %v have %x, seat %d has %x: no majority", m.Kind, m.Instance,
+		n.digests.reason = fmt.Sprintf("%v at %d: %v have %x, seat %d has %x: no majority", m.Kind, m.Instance,
 			m.agree, m.Sum[:4], m.differ[0].seat, m.differ[0].sum[:4])
-		n.mrk.doubt[k] = max(n.mrk.doubt[k], m.Instance)
-		if n.mrk.verdict == VerdictNone {
-			n.mrk.verdict = VerdictUnverified
-			n.mrk.pointAt = n.now.Add(n.cfg.LeasePeriod / 5)
+		n.digests.doubt[k] = max(n.digests.doubt[k], m.Instance)
+		if n.digests.verdict == VerdictNone {
+			n.digests.verdict = VerdictUnverified
+			n.digests.freezeAt = n.now.Add(n.cfg.LeasePeriod / 5)
 		}
 	}
 }
 
 // verify takes in that a majority has a mark of this node: doubts up to there are over.
-func (n *Node) verify(m *ownMark) {
+func (n *Node) verify(m *keptDigest) {
 	k := m.Kind.index()
-	n.mrk.verified[k] = max(n.mrk.verified[k], m.Instance)
-	if n.mrk.doubt[k] <= n.mrk.verified[k] {
-		n.mrk.doubt[k] = 0
+	n.digests.verified[k] = max(n.digests.verified[k], m.Instance)
+	if n.digests.doubt[k] <= n.digests.verified[k] {
+		n.digests.doubt[k] = 0
 	}
-	if n.mrk.verdict == VerdictUnverified && n.mrk.doubt == [markKinds]Instance{} {
-		n.mrk.verdict = VerdictNone
+	if n.digests.verdict == VerdictUnverified && n.digests.doubt == [digestKinds]Instance{} {
+		n.digests.verdict = VerdictNone
 	}
 }
 
-// goAstray: this node is the odd one. It leads no more, and doesn't stand before
+// setDiverged: this node is the odd one. It leads no more, and doesn't stand before
 // the host has rebuilt its state machine; its log is right, so it still votes.
-func (n *Node) goAstray() {
-	if n.mrk.verdict == VerdictDiverged {
+func (n *Node) setDiverged() {
+	if n.digests.verdict == VerdictDiverged {
 		return
 	}
-	n.mrk.verdict = VerdictDiverged
-	if n.pro.role == RoleMaster { // who hears a master's marks doesn't stand any more
-		n.giveUp()
+	n.digests.verdict = VerdictDiverged
+	if n.proposer.role == RoleMaster { // who hears a master's marks doesn't stand any more
+		n.stepDownAndBackOff()
 	}
 }
 
-// forgetMarks: the state machine is another one now.
-func (n *Node) forgetMarks() {
-	n.mrk = marks{compared: n.mrk.compared, reason: n.mrk.reason}
+// forgetDigests: the state machine is another one now.
+func (n *Node) forgetDigests() {
+	n.digests = digestTable{compared: n.digests.compared, reason: n.digests.reason}
 }
 
-// forgetMarksOf drops what the voter that had a seat said.
-func (n *Node) forgetMarksOf(seat Seat) {
-	for _, kept := range n.mrk.kept {
+// forgetDigestsOf drops what the voter that had a seat said.
+func (n *Node) forgetDigestsOf(seat Seat) {
+	for _, kept := range n.digests.kept {
 		for k := range kept {
 			kept[k].agree &^= SeatSet(0).With(seat)
 			kept[k].differ = slices.DeleteFunc(slices.Clone(kept[k].differ), func(d seatSum) bool { return d.seat == seat })
@@ -309,17 +309,17 @@ func (n *Node) forgetMarksOf(seat Seat) {
 	}
 }
 
-// judgeAnew ends a doubt that nobody is left to end: an only voter compares with nobody.
-func (n *Node) judgeAnew() {
-	if n.mrk.verdict == VerdictUnverified && n.id.voters == SeatSet(0).With(n.cfg.Self) {
-		n.mrk.verdict, n.mrk.doubt = VerdictNone, [markKinds]Instance{}
+// endDoubtIfAlone ends a doubt that nobody is left to end: an only voter compares with nobody.
+func (n *Node) endDoubtIfAlone() {
+	if n.digests.verdict == VerdictUnverified && n.identity.voters == SeatSet(0).With(n.cfg.Self) {
+		n.digests.verdict, n.digests.doubt = VerdictNone, [digestKinds]Instance{}
 	}
 }
 
-// agreedMarks are the newest marks of each kind on which a majority agrees with this node.
-func (n *Node) agreedMarks() (out []Mark) {
-	for _, kept := range n.mrk.kept {
-		for k, told := len(kept)-1, 0; k >= 0 && told < toldMarks; k-- {
+// agreedDigests are the newest marks of each kind on which a majority agrees with this node.
+func (n *Node) agreedDigests() (out []Mark) {
+	for _, kept := range n.digests.kept {
+		for k, told := len(kept)-1, 0; k >= 0 && told < sentDigests; k-- {
 			if n.electorate().Met(kept[k].agree) {
 				out, told = append(out, kept[k].Mark), told+1
 			}
@@ -328,17 +328,17 @@ func (n *Node) agreedMarks() (out []Mark) {
 	return out
 }
 
-// onAgreedMarks is how a node without a vote is judged: by marks that a majority has.
-func (n *Node) onAgreedMarks(marks []Mark) {
+// onAgreedDigests is how a node without a vote is judged: by marks that a majority has.
+func (n *Node) onAgreedDigests(marks []Mark) {
 	for _, m := range marks {
-		switch own := n.ownMark(m.Kind, m.Instance); {
-		case own == nil || m.Instance <= n.mrk.verified[m.Kind.index()]:
+		switch own := n.keptDigest(m.Kind, m.Instance); {
+		case own == nil || m.Instance <= n.digests.verified[m.Kind.index()]:
 		case own.Sum == m.Sum:
-			n.mrk.compared[m.Kind.index()]++
+			n.digests.compared[m.Kind.index()]++
 			n.verify(own)
 		default:
-			n.mrk.reason = fmt.Sprintf("%v at %d: this node has %x, a majority has %x", m.Kind, m.Instance, own.Sum[:4], m.Sum[:4])
-			n.goAstray()
+			n.digests.reason = fmt.Sprintf("%v at %d: this node has %x, a majority has %x", m.Kind, m.Instance, own.Sum[:4], m.Sum[:4])
+			n.setDiverged()
 		}
 	}
 }
@@ -347,7 +347,7 @@ func (n *Node) onAgreedMarks(marks []Mark) {
 // none of them differs from this node's.
 func (n *Node) digestAgrees(marks []Mark) (agrees bool) {
 	for _, m := range marks {
-		if own := n.ownMark(m.Kind, m.Instance); own != nil {
+		if own := n.keptDigest(m.Kind, m.Instance); own != nil {
 			if own.Sum != m.Sum {
 				return false
 			}
@@ -357,20 +357,20 @@ func (n *Node) digestAgrees(marks []Mark) (agrees bool) {
 	return agrees
 }
 
-// maxPoints is after how many freeze points a master that is still in doubt lets others lead.
-const maxPoints = 6
+// maxDoubtFreezes is after how many freeze points a master that is still in doubt lets others lead.
+const maxDoubtFreezes = 6
 
 // tickDoubt lets a master that stays in doubt propose a freeze point now and then:
 // without updates there would be no further mark, and no way out. Only with the master the
 // others compare; so if it doesn't hear enough of them, somebody else may.
 func (n *Node) tickDoubt() {
-	if n.mrk.verdict != VerdictUnverified || n.now < n.mrk.pointAt || n.lrn.commit < n.pro.barrier || len(n.pro.props) > 0 || n.changing() {
+	if n.digests.verdict != VerdictUnverified || n.now < n.digests.freezeAt || n.learner.commit < n.proposer.barrier || len(n.proposer.inFlight) > 0 || n.changing() {
 		return
 	}
-	if n.mrk.points++; n.mrk.points > maxPoints && !n.onlyStander() {
-		n.giveUp()
+	if n.digests.freezes++; n.digests.freezes > maxDoubtFreezes && !n.onlyElectable() {
+		n.stepDownAndBackOff()
 		return
 	}
-	n.mrk.pointAt = n.now.Add(n.cfg.LeasePeriod / 2)
+	n.digests.freezeAt = n.now.Add(n.cfg.LeasePeriod / 2)
 	n.proposeFreeze()
 }

@@ -33,7 +33,7 @@ func (s *solo) leads() *solo {
 // replies lets a follower of this master report marks.
 func (s *solo) replies(from Seat, marks ...Mark) *Effects {
 	b := s.n.Ballot()
-	return s.hear(from, &HeartbeatReply{B: b, Round: s.n.lse.round, Granted: true, Promised: b, Last: 100, Commit: 100, Marks: marks})
+	return s.hear(from, &HeartbeatReply{B: b, Round: s.n.lease.round, Granted: true, Promised: b, Last: 100, Commit: 100, Marks: marks})
 }
 
 // beats lets n1, master of b1, report marks of its own.
@@ -115,7 +115,7 @@ func TestMarks_AnOddMasterStepsDownAtOnce(t *testing.T) {
 	require.Equal(t, VerdictDiverged, s.n.Verdict())
 	require.Equal(t, RoleFollower, s.n.Role())
 	require.Zero(t, s.n.LeaseEnd())
-	require.Greater(t, s.n.els.abstainTo, s.now, "as one who gave up")
+	require.Greater(t, s.n.election.abstainUntil, s.now, "as one who gave up")
 }
 
 func TestMarks_ARebuiltPeerIsJudgedByWhatItHasNow(t *testing.T) {
@@ -123,7 +123,7 @@ func TestMarks_ARebuiltPeerIsJudgedByWhatItHasNow(t *testing.T) {
 	s.step(Marks{[]Mark{mark(MarkChain, 64, 1)}})
 	s.replies(1, mark(MarkChain, 64, 2))
 	s.replies(1, mark(MarkChain, 64, 1))
-	own := s.n.ownMark(MarkChain, 64)
+	own := s.n.keptDigest(MarkChain, 64)
 	require.Equal(t, SeatSet(0b011), own.agree)
 	require.Empty(t, own.differ)
 	require.Equal(t, VerdictNone, s.n.Verdict())
@@ -169,7 +169,7 @@ func TestMarks_AFollowerInDoubtServesNothingWhenItLeads(t *testing.T) {
 	s.beats(MarkReport{mark(MarkChain, 70, 2), 0b010})
 	s.step(Installed{Through: 105})
 	require.Equal(t, VerdictNone, s.n.Verdict(), "the state in doubt is gone")
-	require.Empty(t, s.n.newestMarks())
+	require.Empty(t, s.n.newestDigests())
 }
 
 // Without updates there would be no further mark, and no way out of the doubt.
@@ -214,11 +214,11 @@ func TestMarks_KeepsSixteenOfEachAndIgnoresRepeats(t *testing.T) {
 	for i := Instance(1); i <= 40; i++ {
 		s.step(Marks{[]Mark{mark(MarkChain, i, 1), mark(MarkChain, i, 2)}})
 	}
-	require.Len(t, s.n.mrk.kept[0], keptMarks)
-	require.Nil(t, s.n.ownMark(MarkChain, 24))
-	require.Equal(t, byte(1), s.n.ownMark(MarkChain, 25).Sum[0])
-	require.Nil(t, s.n.ownMark(77, 25), "a kind that nobody knows")
-	require.Len(t, s.n.newestMarks(), toldMarks)
+	require.Len(t, s.n.digests.kept[0], keptDigests)
+	require.Nil(t, s.n.keptDigest(MarkChain, 24))
+	require.Equal(t, byte(1), s.n.keptDigest(MarkChain, 25).Sum[0])
+	require.Nil(t, s.n.keptDigest(77, 25), "a kind that nobody knows")
+	require.Len(t, s.n.newestDigests(), sentDigests)
 }
 
 func TestMarks_StateIsCopiedAndCoded(t *testing.T) {
@@ -227,7 +227,7 @@ func TestMarks_StateIsCopiedAndCoded(t *testing.T) {
 	before := s.n.Clone()
 	s.replies(1, mark(MarkChain, 64, 2))
 	require.Equal(t, VerdictNone, before.Verdict())
-	require.Empty(t, before.mrk.kept[0][0].differ)
+	require.Empty(t, before.digests.kept[0][0].differ)
 	copied := before.Clone()
 	require.NoError(t, copied.LoadState(s.n.AppendState(nil), s.n.AppendTimers(nil)))
 	require.Equal(t, VerdictUnverified, copied.Verdict())

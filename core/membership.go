@@ -98,11 +98,11 @@ func (m Membership) InForce(i Instance) Membership {
 	if !m.Change.dueAt(i) {
 		return m
 	}
-	return m.after(m.Change)
+	return m.withChange(m.Change)
 }
 
-// after returns the membership that a change leads to.
-func (m Membership) after(c Change) Membership {
+// withChange returns the membership that a change leads to.
+func (m Membership) withChange(c Change) Membership {
 	m.Epoch, m.Change = c.From, Change{}
 	m.Voters = withoutMember(m.Voters, c.Out)
 	if c.In.Name != "" {
@@ -171,7 +171,7 @@ func (m Membership) String() string {
 		out += ", learners " + strings.Join(namesOf(m.Learners), " ")
 	}
 	if m.Change.From != 0 {
-		out += fmt.Sprintf("; from instance %d %v", m.Change.From, m.after(m.Change))
+		out += fmt.Sprintf("; from instance %d %v", m.Change.From, m.withChange(m.Change))
 	}
 	return out
 }
@@ -240,7 +240,7 @@ func (d *decoder) membership() Membership {
 		m.Retired = append(m.Retired, d.incarnation())
 	}
 	ordered := m.At != 0 && (m.Change.From == 0 || m.Epoch <= m.At && m.At < m.Change.From) // once its change is in force, Epoch is above At
-	d.Failed = d.Failed || !ordered || !m.wellFormed() || !m.after(m.Change).wellFormed() || m.encodedBytes() > MaxMembershipBytes
+	d.Failed = d.Failed || !ordered || !m.wellFormed() || !m.withChange(m.Change).wellFormed() || m.encodedBytes() > MaxMembershipBytes
 	return m
 }
 

@@ -13,22 +13,22 @@ type Node struct {
 	cfg Config
 	rng rng
 
-	id  identity
-	mem members
-	acc acceptor
-	pro proposer
-	lrn learner
-	els election
-	lse lease
-	loc locality
-	mrk marks
-	bye farewell
-	far leap
+	identity identity
+	members  members
+	acceptor acceptor
+	proposer proposer
+	learner  learner
+	election election
+	lease    lease
+	locality locality
+	digests  digestTable
+	release  releaseNotice
+	leap     leap
 
-	log  logTracker
-	eff  Effects
-	now  Instant
-	drop map[string]uint64 // refused foreign input by reason; only printed
+	log      logTracker
+	effects  Effects
+	now      Instant
+	refusals map[string]uint64 // refused foreign input by reason; only printed
 }
 
 // New restores a node from what its TLog gave back. now is the start of the
@@ -39,34 +39,34 @@ func New(cfg Config, r Restored, now Instant) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, rng: newRNG(cfg.Seed), now: now, drop: map[string]uint64{}}
-	n.lrn = learner{commit: r.Commit, applied: r.Applied, peers: make([]peer, len(cfg.Seats)), source: NoSeat, fetchUntil: Never}
-	n.mem.file, n.mem.reportAt = cfg.Seats, now
+	n := &Node{cfg: cfg, rng: newRNG(cfg.Seed), now: now, refusals: map[string]uint64{}}
+	n.learner = learner{commit: r.Commit, applied: r.Applied, peers: make([]peer, len(cfg.Seats)), source: NoSeat, fetchDeadline: Never}
+	n.members.file, n.members.reportAt = cfg.Seats, now
 	if err := n.restoreIdentity(r); err != nil {
 		return nil, err
 	}
-	n.acc.restore(r)
+	n.acceptor.restore(r)
 	n.restoreVoidID(r)
 	n.restoreDamage(r)
 	n.log.restore(r)
-	n.pro.role = n.restingRole()
-	n.pro.master = NoSeat
-	n.lse.start(now, r)
-	n.els.clear()
-	n.els.fit.since = Never
-	n.els.askEvery = cfg.LeasePeriod / 10
-	n.standAfter(max(now, n.lse.freeAt(n.id.member)), n.jitter())
-	n.eff.Commit = r.Commit
-	n.check()
+	n.proposer.role = n.restingRole()
+	n.proposer.master = NoSeat
+	n.lease.start(now, r)
+	n.election.clear()
+	n.election.readiness.readySince = Never
+	n.election.retryInterval = cfg.LeasePeriod / 10
+	n.campaignAfter(max(now, n.lease.freeAt(n.identity.member)), n.jitter())
+	n.effects.Commit = r.Commit
+	n.checkInvariants()
 	return n, nil
 }
 
 // restingRole is the role of a node that is not standing for anything.
 func (n *Node) restingRole() Role {
 	switch {
-	case n.id.genesis == nil:
+	case n.identity.genesis == nil:
 		return RoleBlank
-	case n.id.member == 0:
+	case n.identity.member == 0:
 		return RoleLearner
 	default:
 		return RoleFollower
@@ -81,7 +81,7 @@ func (n *Node) Step(now Instant, in Input) *Effects {
 		assertf("time went back from %d to %d", n.now, now)
 	}
 	n.now = now
-	n.eff.reset()
+	n.effects.reset()
 	switch in := in.(type) {
 	case Deliver:
 		n.onDeliver(&in.Envelope)
@@ -102,7 +102,7 @@ func (n *Node) Step(now Instant, in Input) *Effects {
 	n.followMembership()
 	n.onTimers()
 	n.finish()
-	return &n.eff
+	return &n.effects
 }
 
 // onAdmin takes the inputs that are rare: of operators, and about the state
@@ -120,7 +120,7 @@ func (n *Node) onAdmin(in Input) {
 			n.meet(in.Name)
 		}
 	case Marks:
-		n.onMarks(in.Marks)
+		n.onDigests(in.Marks)
 	case Installing:
 		n.onInstalling(in.On)
 	case Installed:
@@ -136,15 +136,15 @@ func (n *Node) onAdmin(in Input) {
 
 // finish completes the effects: what is to be appended gets its position.
 func (n *Node) finish() {
-	if len(n.eff.Append) > 0 || n.eff.Save {
-		n.log.appended(n.acc.promised, n.lse.longest)
+	if len(n.effects.Append) > 0 || n.effects.Save {
+		n.log.appended(n.acceptor.promised, n.lease.longestPeriod)
 	}
-	n.eff.Position = n.log.position
-	n.placeTrace()
-	n.eff.State = HardState{Promised: n.acc.promised, Commit: n.lrn.commit, LongestLease: n.lse.longest}
-	n.eff.Commit = n.lrn.commit
-	n.eff.Wake = n.nextWake()
-	n.check()
+	n.effects.Position = n.log.lastPosition
+	n.addPositionsToTrace()
+	n.effects.State = HardState{Promised: n.acceptor.promised, Commit: n.learner.commit, LongestLease: n.lease.longestPeriod}
+	n.effects.Commit = n.learner.commit
+	n.effects.Wake = n.nextWake()
+	n.checkInvariants()
 }
 
 func (e *Effects) reset() {
@@ -164,9 +164,9 @@ func (n *Node) onTimers() {
 	n.tickIdentity()
 	n.tickLearner()
 	n.tickReport()
-	switch n.pro.role {
+	switch n.proposer.role {
 	case RoleBlank, RoleLearner:
-		n.tickFarewell()
+		n.tickRelease()
 	case RoleFollower:
 		n.tickFollower()
 	case RoleAsking, RoleCandidate:
@@ -175,24 +175,24 @@ func (n *Node) onTimers() {
 		n.tickMaster()
 		return
 	}
-	if len(n.pro.left) > 0 && n.now >= n.pro.leftUntil {
-		n.failLeft()
+	if len(n.proposer.carried) > 0 && n.now >= n.proposer.carriedUntil {
+		n.failCarried()
 	}
 }
 
 // nextWake is the earliest timer that is still to come.
 func (n *Node) nextWake() Instant {
-	wake := min(n.id.probeAt, n.lrn.fetchUntil, n.reportWake())
-	if len(n.pro.left) > 0 && n.pro.role != RoleMaster {
-		wake = min(wake, n.pro.leftUntil)
+	wake := min(n.identity.probeAt, n.learner.fetchDeadline, n.reportWake())
+	if len(n.proposer.carried) > 0 && n.proposer.role != RoleMaster {
+		wake = min(wake, n.proposer.carriedUntil)
 	}
-	switch n.pro.role {
+	switch n.proposer.role {
 	case RoleBlank, RoleLearner:
-		wake = min(wake, n.farewellWake())
+		wake = min(wake, n.releaseWake())
 	case RoleFollower:
 		wake = min(wake, n.followerWake())
 	case RoleAsking, RoleCandidate:
-		wake = min(wake, n.els.retryAt, n.els.giveUpAt)
+		wake = min(wake, n.election.retryAt, n.election.deadline)
 	case RoleMaster:
 		wake = min(wake, n.masterWake())
 	}
@@ -204,27 +204,27 @@ func (n *Node) nextWake() Instant {
 
 // onDurable takes in that the log survived up to a position.
 func (n *Node) onDurable(through Position) {
-	if through > n.log.position {
-		assertf("durable through %d, only %d appended", through, n.log.position)
+	if through > n.log.lastPosition {
+		assertf("durable through %d, only %d appended", through, n.log.lastPosition)
 	}
 	n.log.durableThrough(through)
 	n.trace(Event{Action: ActSync})
 	n.identityDurable()
-	switch n.pro.role {
+	switch n.proposer.role {
 	case RoleCandidate:
 		n.countOwnPromise()
 	case RoleMaster:
 		n.countOwnVotes()
-		n.checkLease()
+		n.extendLease()
 	case RoleBlank, RoleLearner, RoleFollower, RoleAsking:
 	}
 }
 
 func (n *Node) onApplied(through Instance) {
-	if through > n.lrn.commit || through < n.lrn.applied {
-		assertf("applied %d, was %d, commit index %d", through, n.lrn.applied, n.lrn.commit)
+	if through > n.learner.commit || through < n.learner.applied {
+		assertf("applied %d, was %d, commit index %d", through, n.learner.applied, n.learner.commit)
 	}
-	n.lrn.applied = through
+	n.learner.applied = through
 }
 
 // jitter is a random time of up to an eighth of the lease period: without it
@@ -233,28 +233,28 @@ func (n *Node) jitter() time.Duration {
 	return time.Duration(n.rng.below(uint64(n.cfg.LeasePeriod/8) + 1))
 }
 
-func (n *Node) append(r Record) { n.eff.Append = append(n.eff.Append, r) }
+func (n *Node) append(r Record) { n.effects.Append = append(n.effects.Append, r) }
 
-// save asks for a batch whose header carries the present hard state.
-func (n *Node) save() { n.eff.Save = true }
+// saveHardState asks for a batch whose header carries the present hard state.
+func (n *Node) saveHardState() { n.effects.Save = true }
 
-func (n *Node) refuse(reason string) { n.drop[reason]++ }
+func (n *Node) countRefusal(reason string) { n.refusals[reason]++ }
 
-// check holds the node against its own invariants on the way out of each Step.
-func (n *Node) check() {
-	n.acc.check(n.lrn.commit)
-	n.pro.check(n.lrn.commit)
-	if n.lrn.applied > n.lrn.commit {
-		assertf("applied %d beyond the commit index %d", n.lrn.applied, n.lrn.commit)
+// checkInvariants holds the node against its own invariants on the way out of each Step.
+func (n *Node) checkInvariants() {
+	n.acceptor.check(n.learner.commit)
+	n.proposer.check(n.learner.commit)
+	if n.learner.applied > n.learner.commit {
+		assertf("applied %d beyond the commit index %d", n.learner.applied, n.learner.commit)
 	}
-	if n.pro.role >= RoleCandidate && n.acc.promised != n.pro.ballot {
-		assertf("%v in ballot %v, promised %v", n.pro.role, n.pro.ballot, n.acc.promised)
+	if n.proposer.role >= RoleCandidate && n.acceptor.promised != n.proposer.ballot {
+		assertf("%v in ballot %v, promised %v", n.proposer.role, n.proposer.ballot, n.acceptor.promised)
 	}
-	if n.log.durable.promised.Less(Ballot{}) || n.acc.promised.Less(n.log.durable.promised) {
-		assertf("promised %v, on disk %v", n.acc.promised, n.log.durable.promised)
+	if n.log.durable.promised.Less(Ballot{}) || n.acceptor.promised.Less(n.log.durable.promised) {
+		assertf("promised %v, on disk %v", n.acceptor.promised, n.log.durable.promised)
 	}
-	if n.pro.role > RoleLearner && n.id.member == 0 {
-		assertf("%v without a member id", n.pro.role)
+	if n.proposer.role > RoleLearner && n.identity.member == 0 {
+		assertf("%v without a member id", n.proposer.role)
 	}
 }
 

@@ -49,13 +49,15 @@ func refused(format string, args ...any) Outcome {
 
 func pending(reason string) Outcome { return Outcome{Reason: ReasonPending, Text: reason} }
 
-func (n *Node) onChangeMembers(in ChangeMembers) { n.outcome(in.Ticket, n.obey(in.Order)) }
+func (n *Node) onChangeMembers(in ChangeMembers) {
+	n.answerOperator(in.Ticket, n.advanceOrder(in.Order))
+}
 
-// obey takes the next step towards an order. Only a master that serves answers for the membership:
+// advanceOrder takes the next step towards an order. Only a master that serves answers for the membership:
 // it has the newest, and its barrier is an entry that these voters have chosen.
-func (n *Node) obey(o Order) Outcome {
+func (n *Node) advanceOrder(o Order) Outcome {
 	switch awaited := n.Awaited(); {
-	case n.pro.role != RoleMaster:
+	case n.proposer.role != RoleMaster:
 		return notMaster
 	case !n.membersMayChange():
 		return refusedFor(n.reasonOldVersion())
@@ -72,8 +74,8 @@ func (n *Node) obey(o Order) Outcome {
 		return pending("the master doesn't serve yet")
 	case o.Verb == VerbRemove:
 		return n.remove(o)
-	case n.mem.Voter(o.Node.Name) != nil:
-		return n.addVoter(o)
+	case n.members.Voter(o.Node.Name) != nil:
+		return n.addExistingVoter(o)
 	default:
 		return n.addLearner(o)
 	}
@@ -90,36 +92,36 @@ func reasonAwaited(datacentre string) string {
 }
 
 func (n *Node) refusedOneAtATime() Outcome {
-	return refused("one change at a time: %s is still to get its vote. Wait for it (arakoon member ls), or give up with arakoon member remove %[1]s", n.mem.Joining)
+	return refused("one change at a time: %s is still to get its vote. Wait for it (arakoon member ls), or give up with arakoon member remove %[1]s", n.members.Joining)
 }
 
 func (n *Node) remove(o Order) Outcome {
-	m, name := n.mem.Membership, o.Node.Name
+	m, name := n.members.Membership, o.Node.Name
 	switch {
 	case m.Find(name) == nil && o.Repeated:
 		return done
 	case m.Find(name) == nil:
 		return refused("%s is no member: arakoon member ls lists them", name)
 	case m.Voter(name) == nil:
-		return n.write(m.withoutLearner(name))
+		return n.proposeOrder(m.withoutLearner(name))
 	case m.Joining != "":
 		return n.refusedOneAtATime()
 	}
 	m.Change = Change{Out: name}
-	return n.writeIfViable(o, m, m.Change)
+	return n.proposeOrderIfViable(o, m, m.Change)
 }
 
-// addVoter answers an order to add a node that is among the voters.
-func (n *Node) addVoter(o Order) Outcome {
+// addExistingVoter answers an order to add a node that is among the voters.
+func (n *Node) addExistingVoter(o Order) Outcome {
 	name, seat := o.Node.Name, n.SeatOf(o.Node.Name)
 	answers := n.answering(n.now.Add(-n.cfg.LeasePeriod), 0).Has(seat)
-	claimed, disk := !answers && n.applies(seat), n.lrn.peers[seat].applicant.disk
+	claimed, disk := !answers && n.hasApplicant(seat), n.learner.peers[seat].applicant.disk
 	switch {
-	case o.Verb == VerbPromote && claimed && slices.Contains(n.mem.Retired, disk):
-		return n.write(n.mem.retiring(disk, false))
+	case o.Verb == VerbPromote && claimed && slices.Contains(n.members.Retired, disk):
+		return n.proposeOrder(n.members.retiring(disk, false))
 	case claimed && (o.Verb == VerbPromote || o.Verb == VerbAdd):
-		return n.progress(name)
-	case !o.Repeated || o.Verb == VerbAddLearner || o.Verb == VerbReplace && n.mem.Voter(o.Old) != nil:
+		return n.pendingVote(name)
+	case !o.Repeated || o.Verb == VerbAddLearner || o.Verb == VerbReplace && n.members.Voter(o.Old) != nil:
 		return refused("%s is a voter already (arakoon member ls). Another machine or disk gets its vote by starting under that name, once the old one is off", name)
 	case !answers:
 		return pending(name + " is a voter now, and has not answered yet")
@@ -130,7 +132,7 @@ func (n *Node) addVoter(o Order) Outcome {
 
 // addLearner makes a learner of a node that is no voter, and notes that it is to get a vote, if so.
 func (n *Node) addLearner(o Order) Outcome {
-	m, name := n.mem.Membership, o.Node.Name
+	m, name := n.members.Membership, o.Node.Name
 	if o.Verb != VerbReplace {
 		o.Old = ""
 	}
@@ -140,7 +142,7 @@ func (n *Node) addLearner(o Order) Outcome {
 	case o.Verb == VerbAddLearner && known:
 		return refused("%s is a learner already: arakoon member promote %[1]s gives it a vote", name)
 	case m.Joining == name && m.Replaces == o.Old:
-		return n.progress(name)
+		return n.pendingVote(name)
 	case m.Joining != "":
 		return n.refusedOneAtATime()
 	case o.Verb == VerbReplace && m.Voter(o.Old) == nil:
@@ -154,10 +156,10 @@ func (n *Node) addLearner(o Order) Outcome {
 		return refusedFor(reason)
 	}
 	if o.Verb == VerbAddLearner {
-		return n.write(m)
+		return n.proposeOrder(m)
 	}
 	m.Joining, m.Replaces = name, o.Old
-	return n.writeIfViable(o, m, Change{Out: o.Old, In: *m.Find(name)})
+	return n.proposeOrderIfViable(o, m, Change{Out: o.Old, In: *m.Find(name)})
 }
 
 // noRoomFor says why m can't have a new member of its own, which may replace old; "" if it can.
@@ -173,12 +175,12 @@ func (m Membership) noRoomFor(added Member, old string) string {
 	return ""
 }
 
-func (n *Node) progress(name string) Outcome {
-	return pending(name + ": " + cmp.Or(n.awaits(name), awaitsEntry))
+func (n *Node) pendingVote(name string) Outcome {
+	return pending(name + ": " + cmp.Or(n.whyNoVoteYet(name), awaitsEntry))
 }
 
-// write proposes a membership, if there is room now.
-func (n *Node) write(m Membership) Outcome {
+// proposeOrder proposes a membership, if there is room now.
+func (n *Node) proposeOrder(m Membership) Outcome {
 	if m.encodedBytes() > MaxMembershipBytes {
 		return refusedFor(reasonTooLong)
 	}
@@ -188,19 +190,19 @@ func (n *Node) write(m Membership) Outcome {
 	return pending("a change is being written to the log")
 }
 
-// writeIfViable proposes m if the cluster can go on after change c, with the voters that answer
+// proposeOrderIfViable proposes m if the cluster can go on after change c, with the voters that answer
 // within half a lease period from now.
-func (n *Node) writeIfViable(o Order, m Membership, c Change) Outcome {
-	if reason := n.unviable(c, n.id.voters); reason != "" {
+func (n *Node) proposeOrderIfViable(o Order, m Membership, c Change) Outcome {
+	if reason := n.unviable(c, n.identity.voters); reason != "" {
 		return refusedFor(reason)
 	}
-	p := &n.pro.admit.poll
+	p := &n.proposer.admissions.poll
 	if !o.Repeated || p.since == 0 || n.now > p.since.Add(2*n.cfg.LeasePeriod) {
-		*p, n.lse.nextAt = poll{n.now, n.lrn.commit}, n.now
+		*p, n.lease.heartbeatAt = poll{n.now, n.learner.commit}, n.now
 	}
 	switch reason := n.unviableNow(c, n.answering(p.since, p.commit)); {
 	case reason == "":
-		return n.write(m)
+		return n.proposeOrder(m)
 	case n.now < p.since.Add(n.cfg.LeasePeriod/2):
 		return pending("the master asks which voters are up")
 	default:
@@ -212,8 +214,8 @@ func (n *Node) writeIfViable(o Order, m Membership, c Change) Outcome {
 // later, and that hold an instance, but for a window.
 func (n *Node) answering(since Instant, holding Instance) SeatSet {
 	seats := SeatSet(0).With(n.cfg.Self)
-	for _, seat := range n.id.others {
-		if h := &n.pro.heirs[seat]; h.granted != 0 && h.granted >= since && h.through+n.alpha() >= holding {
+	for _, seat := range n.identity.otherVoters {
+		if h := &n.proposer.progress[seat]; h.grantedAt != 0 && h.grantedAt >= since && h.match+n.alpha() >= holding {
 			seats = seats.With(seat)
 		}
 	}
@@ -223,13 +225,13 @@ func (n *Node) answering(since Instant, holding Instance) SeatSet {
 // unviable says why the cluster could not make a change, or not go on after it, if only these
 // voters and the one that enters are up; "" if it could.
 func (n *Node) unviable(c Change, up SeatSet) string {
-	after := n.mem.after(c)
+	after := n.members.withChange(c)
 	live := slices.DeleteFunc(slices.Clone(after.Voters), func(v Member) bool { return v.Name != c.In.Name && !up.Has(n.SeatOf(v.Name)) })
-	down := namesOf(slices.DeleteFunc(slices.Clone(n.mem.Voters), func(v Member) bool { return up.Has(n.SeatOf(v.Name)) }))
+	down := namesOf(slices.DeleteFunc(slices.Clone(n.members.Voters), func(v Member) bool { return up.Has(n.SeatOf(v.Name)) }))
 	switch {
 	case len(after.Voters) == 0:
 		return fmt.Sprintf("%s is the last voter: arakoon member replace %[1]s NEW moves the cluster to another node", c.Out)
-	case len(after.Voters) > max(MaxVoters, len(n.mem.Voters)):
+	case len(after.Voters) > max(MaxVoters, len(n.members.Voters)):
 		return fmt.Sprintf("a cluster has at most %d voters: arakoon member replace, or arakoon member add --learner", MaxVoters)
 	case !n.electorate().Met(up):
 		return fmt.Sprintf("no live quorum: no answer from %s. Bring them back; arakoon status shows what they lack", strings.Join(down, ", "))
@@ -238,9 +240,9 @@ func (n *Node) unviable(c Change, up SeatSet) string {
 			len(live), len(after.Voters), strings.Join(down, ", "), down[0])
 	case !slices.ContainsFunc(live, n.mayLead):
 		return "no live node that may lead would be left: witnesses can't, nor those that master = … leaves out. Change that option, or first arakoon member add another node"
-	case n.id.genesis.Rule == RuleLocality:
-		before := slices.DeleteFunc(slices.Clone(n.mem.Voters), func(v Member) bool { return slices.Contains(down, v.Name) })
-		return cmp.Or(n.unviableDatacentre(after.Voters, live), n.unviableDatacentre(n.mem.Voters, before))
+	case n.identity.genesis.Rule == RuleLocality:
+		before := slices.DeleteFunc(slices.Clone(n.members.Voters), func(v Member) bool { return slices.Contains(down, v.Name) })
+		return cmp.Or(n.unviableDatacentre(after.Voters, live), n.unviableDatacentre(n.members.Voters, before))
 	default:
 		return ""
 	}
@@ -249,8 +251,8 @@ func (n *Node) unviable(c Change, up SeatSet) string {
 // unviableNow is unviable for voters that have answered. If this master leaves, another node must have
 // said that it could lead: its own file may forbid what the log allows.
 func (n *Node) unviableNow(c Change, up SeatSet) string {
-	fit := func(seat Seat) bool { return up.Has(seat) && n.pro.heirs[seat].fit }
-	led := c.Out != n.NameOf(n.cfg.Self) || c.In.Name != "" && n.mayLead(c.In) || slices.ContainsFunc(n.id.others, fit)
+	fit := func(seat Seat) bool { return up.Has(seat) && n.proposer.progress[seat].ready }
+	led := c.Out != n.NameOf(n.cfg.Self) || c.In.Name != "" && n.mayLead(c.In) || slices.ContainsFunc(n.identity.otherVoters, fit)
 	if reason := n.unviable(c, up); reason != "" || led {
 		return reason
 	}
@@ -266,7 +268,7 @@ func (n *Node) unviableDatacentre(voters, live []Member) string {
 			return fmt.Sprintf("quorum_rule = locality needs a datacentre for every voter: write one into the section of %s, then arakoon member add it anew", v.Name)
 		case !slices.ContainsFunc(voters, func(w Member) bool { return w.Datacentre == dc && !w.Witness }):
 			return fmt.Sprintf("datacentre %s would have no full voter, only the witness %s: first arakoon member add a full one there, or remove the witness", dc, v.Name)
-		case !n.loc.chosen.Has(dc) && !slices.ContainsFunc(live, func(w Member) bool { return w.Datacentre == dc }):
+		case !n.locality.setting.Has(dc) && !slices.ContainsFunc(live, func(w Member) bool { return w.Datacentre == dc }):
 			return reasonAwaited(dc)
 		}
 	}
@@ -277,8 +279,8 @@ func (n *Node) unviableDatacentre(voters, live []Member) string {
 // yet to enter, by its own.
 func (n *Node) mayLead(v Member) bool {
 	seat := n.SeatOf(v.Name)
-	if seat != NoSeat && (n.Witness(seat) || n.voter(seat) == nil && n.applies(seat) && !n.lrn.peers[seat].applicant.MayLead) {
+	if seat != NoSeat && (n.Witness(seat) || n.voter(seat) == nil && n.hasApplicant(seat) && !n.learner.peers[seat].applicant.MayLead) {
 		return false
 	}
-	return !v.Witness && n.cfg.lets(seat)
+	return !v.Witness && n.cfg.allowsMaster(seat)
 }

@@ -58,7 +58,7 @@ func TestMembers_OneThreeFiveThree(t *testing.T) {
 		require.Equal(t, RoleLearner, m.node.Role())
 		m.down = true
 	}
-	require.Len(t, c.elect().node.mem.Voters, 3)
+	require.Len(t, c.elect().node.members.Voters, 3)
 	c.elect().down = true
 	c.update()
 }
@@ -95,7 +95,7 @@ func TestMembers_AWaiverEndsWithItsDatacentre(t *testing.T) {
 	c.boot("d", "a@x d@z")
 	c.must(VerbReplace, "d@z", "c")
 	require.Empty(t, c.elect().node.Setting().Waived)
-	require.Equal(t, []string{"x", "z"}, c.elect().node.mem.Datacentres())
+	require.Equal(t, []string{"x", "z"}, c.elect().node.members.Datacentres())
 }
 
 func TestMembers_MoreNamesThanSeats(t *testing.T) {

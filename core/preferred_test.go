@@ -49,9 +49,12 @@ func TestWish_EveryBreakStartsTheTimeAnew(t *testing.T) {
 		spoil func(*solo)
 	}{
 		{"no master for a while", func(s *solo) { s.now = s.now.Add(testLease + margin(testLease)) }},
-		{"behind", func(s *solo) { s.beat(0, 5*DefaultAlpha); s.n.lrn.commit, s.n.acc.base, s.n.lrn.applied = 80, 80, 80 }},
+		{"behind", func(s *solo) {
+			s.beat(0, 5*DefaultAlpha)
+			s.n.learner.commit, s.n.acceptor.commit, s.n.learner.applied = 80, 80, 80
+		}},
 		{"slow to apply", func(s *solo) {
-			s.n.lrn.commit, s.n.acc.base = 80, 80
+			s.n.learner.commit, s.n.acceptor.commit = 80, 80
 			s.beat(0, 80)
 			s.step(Applied{Through: 80})
 		}},
@@ -82,7 +85,7 @@ func TestWish_NotOfWhoIsNotPreferred(t *testing.T) {
 // wish is n1's answer to the newest heartbeat of n0, the master.
 func (s *solo) wish() {
 	b := s.n.Ballot()
-	s.hear(1, &HeartbeatReply{B: b, Round: s.n.lse.round, Granted: true, Promised: b, Last: s.n.Last(),
+	s.hear(1, &HeartbeatReply{B: b, Round: s.n.lease.round, Granted: true, Promised: b, Last: s.n.Last(),
 		Commit: s.n.Commit(), Fit: true, Wants: true})
 }
 
@@ -111,17 +114,17 @@ func TestWish_ThatCameToNothingIsNotGrantedAgainAtOnce(t *testing.T) {
 	s.n.cfg.Preferred = 0b010
 	s.step(Propose{Ticket: 1, Value: val("x")}) // never accepted by n1 nor n2
 	s.wish()
-	require.True(t, s.n.pro.hand.on)
+	require.True(t, s.n.proposer.handOver.active)
 	for range 10 {
 		s.wait(testLease / 20)
 	}
-	require.False(t, s.n.pro.hand.on)
+	require.False(t, s.n.proposer.handOver.active)
 	require.Empty(t, s.eff.Outcomes)
 	s.wish()
-	require.False(t, s.n.pro.hand.on)
+	require.False(t, s.n.proposer.handOver.active)
 	s.n.now, s.now = s.now.Add(2*testLease), s.now.Add(2*testLease)
-	s.n.considerWish(1)
-	require.False(t, s.n.pro.hand.on, "nor a node that is not heard of")
+	s.n.handOverToPreferred(1)
+	require.False(t, s.n.proposer.handOver.active, "nor a node that is not heard of")
 }
 
 func TestConfig_SomebodyMustBeAbleToLead(t *testing.T) {
@@ -139,13 +142,13 @@ func TestConfig_SomebodyMustBeAbleToLead(t *testing.T) {
 func TestStanding_WhoIsNotPreferredLetsOthersGoFirst(t *testing.T) {
 	s := granted(t)
 	s.n.cfg.Preferred = 0b010
-	require.Zero(t, s.n.courtesy(), "the master whose lease ran out is owed nothing")
+	require.Zero(t, s.n.delayForPreferred(), "the master whose lease ran out is owed nothing")
 	s.n.cfg.Preferred = 0b100
-	require.Equal(t, testLease/4, s.n.courtesy())
+	require.Equal(t, testLease/4, s.n.delayForPreferred())
 	s.n.cfg.Seats[2].Witness = true
-	require.Zero(t, s.n.courtesy(), "it can't stand")
+	require.Zero(t, s.n.delayForPreferred(), "it can't stand")
 	s.n.cfg.Seats[2].Witness, s.n.cfg.Preferred = false, 0b101
-	require.Zero(t, s.n.courtesy(), "it is preferred itself")
+	require.Zero(t, s.n.delayForPreferred(), "it is preferred itself")
 }
 
 // A preferred node whose accepts get lost was handed mastership every few lease periods, for ever.
@@ -153,7 +156,7 @@ func TestWish_WaitsLongerAfterBallotsInVain(t *testing.T) {
 	s := preferred(t)
 	s.n.cfg.StableFor = testLease
 	wait := func(vain int) time.Duration {
-		s.n.els.fit = fitness{since: Never, vain: vain}
+		s.n.election.readiness = readiness{readySince: Never, failedTerms: vain}
 		s.beat(testLease/5, 0)
 		from := s.now
 		for !s.beat(testLease/5, 0) {
@@ -163,18 +166,18 @@ func TestWish_WaitsLongerAfterBallotsInVain(t *testing.T) {
 	for vain, periods := range []time.Duration{1, 2, 4, 8} {
 		require.Equal(t, periods*testLease, wait(vain))
 	}
-	require.Equal(t, testLease<<maxWishWait, wait(99))
+	require.Equal(t, testLease<<maxPreferredBackoff, wait(99))
 	s.lead()
-	require.Equal(t, 100, s.n.els.fit.vain)
+	require.Equal(t, 100, s.n.election.readiness.failedTerms)
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: s.n.Last()})
-	require.Zero(t, s.n.els.fit.vain)
+	require.Zero(t, s.n.election.readiness.failedTerms)
 }
 
 func TestWish_HavingLedItStartsAnew(t *testing.T) {
 	s := preferred(t)
 	s.beat(testLease/5, 0)
-	s.n.els.fit.shy = true // dropped by hand
+	s.n.election.readiness.declined = true // dropped by hand
 	s.lead()
-	require.Equal(t, fitness{since: Never, vain: 1}, s.n.els.fit)
+	require.Equal(t, readiness{readySince: Never, failedTerms: 1}, s.n.election.readiness)
 }

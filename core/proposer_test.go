@@ -96,7 +96,7 @@ func TestRoom_IsAMastersAndAWindow(t *testing.T) {
 	require.Equal(t, []Failure{{7, NotMaster}}, s.eff.Failed)
 	s.reign()
 	window := s.n.Room()
-	require.Equal(t, s.n.pro.pace.window(), window)
+	require.Equal(t, s.n.proposer.pace.window(), window)
 	for k := range window {
 		require.Equal(t, window-k, s.n.Room())
 		s.step(Propose{Ticket: 7, Value: val("x")})

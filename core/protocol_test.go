@@ -265,7 +265,7 @@ func TestFirstBoot_WhoIsAdoptingIsNotBlank(t *testing.T) {
 	}
 	answer(1, false)
 	answer(2, true)
-	require.Nil(t, first.node.id.pending)
+	require.Nil(t, first.node.identity.pending)
 	answer(1, true)
-	require.NotNil(t, first.node.id.pending)
+	require.NotNil(t, first.node.identity.pending)
 }

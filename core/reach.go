@@ -24,15 +24,15 @@ type leap struct {
 	ballot  Ballot  // that one; zero: none
 }
 
-// inReach says whether a peer's message is in ballots that this node can follow. None of it
+// ballotPlausible says whether a peer's message is in ballots that this node can follow. None of it
 // counts if not: what is wrong with one field is wrong with the rest.
-func (n *Node) inReach(from Seat, msg Message) bool {
+func (n *Node) ballotPlausible(from Seat, msg Message) bool {
 	b := highestBallot(msg)
-	own := n.acc.promised.Round
+	own := n.acceptor.promised.Round
 	if b.Round <= own || b.Round-own <= MaxLeap {
 		return true
 	}
-	l, period := &n.far, n.cfg.LeasePeriod
+	l, period := &n.leap, n.cfg.LeasePeriod
 	switch {
 	case l.nextAt == 0 || n.now >= l.nextAt.Add(2*period): // the first, or after a silence
 		l.doubled, l.nextAt = 0, n.now.Add(period)
@@ -43,7 +43,7 @@ func (n *Node) inReach(from Seat, msg Message) bool {
 		return true
 	}
 	l.from, l.ballot = from, b
-	n.refuse("a ballot too far above this node's own")
+	n.countRefusal("a ballot too far above this node's own")
 	return false
 }
 
@@ -76,18 +76,18 @@ func highestOf(entries []Entry) (highest Ballot) {
 	return highest
 }
 
-// above returns the lowest ballot of a member in a higher round; at the end of all rounds,
+// ballotAbove returns the lowest ballot of a member in a higher round; at the end of all rounds,
 // the one in the last.
-func above(round uint64, m MemberID) Ballot {
+func ballotAbove(round uint64, m MemberID) Ballot {
 	return Ballot{Round: min(round, math.MaxUint64-1) + 1, Member: m}
 }
 
 // Exhausted reports whether this node can't stand any more, for there is no ballot above the
 // one that it has promised.
 func (n *Node) Exhausted() bool {
-	return n.id.member != 0 && !n.acc.promised.Less(above(math.MaxUint64, n.id.member))
+	return n.identity.member != 0 && !n.acceptor.promised.Less(ballotAbove(math.MaxUint64, n.identity.member))
 }
 
 // TooFar returns the last ballot that was refused for being too far above this node's own,
 // and who spoke in it; the zero ballot if there was none.
-func (n *Node) TooFar() (Seat, Ballot) { return n.far.from, n.far.ballot }
+func (n *Node) TooFar() (Seat, Ballot) { return n.leap.from, n.leap.ballot }

@@ -34,13 +34,13 @@ func TestReach_ABallotFarAboveTheOwnIsRefused(t *testing.T) {
 			require.Equal(t, Seat(1), from)
 			require.Equal(t, Ballot{round, 2}, b)
 			require.Less(t, s.n.nextBallot().Round, uint64(b2.Round+MaxLeap))
-			require.Zero(t, s.n.lse.released)
+			require.Zero(t, s.n.lease.released)
 		}
 	}
 	for _, m := range inBallot(Ballot{b2.Round + MaxLeap, 2}) {
 		s := newSolo(t, Restored{HardState: HardState{Promised: b2}})
 		s.hear(1, m)
-		require.Empty(t, s.n.drop["a ballot too far above this node's own"], "%T", m)
+		require.Empty(t, s.n.refusals["a ballot too far above this node's own"], "%T", m)
 	}
 }
 
@@ -90,7 +90,7 @@ func TestHeartbeat_APeriodFarAboveTheOwnIsNotGranted(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.unmoved("lease period out of range", s.from(1, &Heartbeat{B: b1, Round: 1, Period: MaxPeriods*testLease + 1}))
 	s.hear(1, &Heartbeat{B: b1, Round: 1, Period: MaxPeriods * testLease})
-	require.Equal(t, b1, s.n.lse.grant)
+	require.Equal(t, b1, s.n.lease.grant)
 }
 
 // The entry of the highest ballot wins an election: not one in a ballot that can't be.

@@ -104,8 +104,8 @@ func TestValue_ForeignBytesAreNoValue(t *testing.T) {
 // A count or a length of a message is judged before anything is made for it.
 func TestEnvelope_CountsBeyondTheLimitAreRefused(t *testing.T) {
 	for name, msg := range map[string]Message{ // every case stands alone
-		"marks":   &HeartbeatReply{Marks: make([]Mark, maxMarks+1)},
-		"reports": &Heartbeat{Period: time.Second, Marks: make([]MarkReport, maxMarks+1)},
+		"marks":   &HeartbeatReply{Marks: make([]Mark, maxDigests+1)},
+		"reports": &Heartbeat{Period: time.Second, Marks: make([]MarkReport, maxDigests+1)},
 		"value":   &Accept{First: 1, Values: []Value{make(Value, MaxValueBytes+1)}},
 	} {
 		env := Envelope{Msg: msg}
@@ -144,7 +144,7 @@ func TestGenesis_NoneWithoutAMajorityWhateverTheOperatorWaives(t *testing.T) {
 		require.NoError(t, err)
 		n.Step(2000, BootstrapWithout{Names: c.without})
 		n.Step(3000, Deliver{Envelope{From: 1, To: 0, FromInc: Incarnation{2}, ToInc: Incarnation{1}, Msg: &Identity{Blank: true, Voters: n.voterHash()}}})
-		require.Equal(t, c.founded, n.id.genesis != nil || n.id.pending != nil, "%v", c.without)
+		require.Equal(t, c.founded, n.identity.genesis != nil || n.identity.pending != nil, "%v", c.without)
 	}
 }
 
@@ -162,14 +162,14 @@ func TestGenesis_ANodeOfAnExistingClusterFoundsNone(t *testing.T) {
 		return n
 	}
 	n := hear(&Identity{Blank: true, Voters: (&Node{cfg: cfg}).voterHash()})
-	require.Nil(t, n.id.pending, "it founded a cluster")
+	require.Nil(t, n.identity.pending, "it founded a cluster")
 	eff := n.Step(3000, Deliver{Envelope{From: 1, To: 0, FromInc: Incarnation{2}, Msg: &Probe{}}})
 	require.False(t, sent[*Identity](eff.SendAfterSync).Blank, "others could found one with it")
 
 	other := soloGenesis()
 	other.Cluster = Incarnation{66}
-	require.Nil(t, hear(&Identity{Genesis: other}).id.pending)
-	require.NotNil(t, hear(&Identity{Genesis: soloGenesis()}).id.pending)
+	require.Nil(t, hear(&Identity{Genesis: other}).identity.pending)
+	require.NotNil(t, hear(&Identity{Genesis: soloGenesis()}).identity.pending)
 	_, err := New(cfg, Restored{Genesis: other, Adopted: 0b111}, 1000)
 	require.ErrorContains(t, err, "belongs to cluster_incarnation 42000000")
 }

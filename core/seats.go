@@ -22,7 +22,7 @@ func (n *Node) Peers() []Peer {
 	peers := make([]Peer, len(n.cfg.Seats))
 	for seat, s := range n.cfg.Seats {
 		peers[seat].Name = s.Name
-		if m := n.mem.Find(s.Name); m != nil {
+		if m := n.members.Find(s.Name); m != nil {
 			peers[seat] = Peer{Name: m.Name, Address: m.Address, Incarnation: m.Incarnation, Member: true}
 		}
 	}
@@ -43,7 +43,9 @@ func (n *Node) SeatOf(name string) Seat {
 }
 
 // Witness reports whether the log or the configuration file makes a witness of a seat.
-func (n *Node) Witness(seat Seat) bool { return n.mem.witnesses.Has(seat) || n.cfg.Seats[seat].Witness }
+func (n *Node) Witness(seat Seat) bool {
+	return n.members.witnesses.Has(seat) || n.cfg.Seats[seat].Witness
+}
 
 // meet returns the seat of a name, a new one if it had none.
 func (n *Node) meet(name string) Seat {
@@ -52,8 +54,8 @@ func (n *Node) meet(name string) Seat {
 	}
 	n.cfg.Seats = slices.Clone(n.cfg.Seats) // the host and copies of this node share it
 	seat := n.freeSeat()
-	n.cfg.Seats[seat], n.lrn.peers[seat] = SeatConfig{Name: name, Learner: true}, peer{}
-	n.eff.PeersChanged = true
+	n.cfg.Seats[seat], n.learner.peers[seat] = SeatConfig{Name: name, Learner: true}, peer{}
+	n.effects.PeersChanged = true
 	return seat
 }
 
@@ -61,16 +63,16 @@ func (n *Node) meet(name string) Seat {
 // silent for longest and is no member, the last of them.
 func (n *Node) freeSeat() Seat {
 	if len(n.cfg.Seats) < MaxSeats {
-		n.cfg.Seats, n.lrn.peers = append(n.cfg.Seats, SeatConfig{}), append(n.lrn.peers, peer{})
-		if n.pro.role == RoleMaster {
-			n.pro.heirs = append(n.pro.heirs, heir{})
+		n.cfg.Seats, n.learner.peers = append(n.cfg.Seats, SeatConfig{}), append(n.learner.peers, peer{})
+		if n.proposer.role == RoleMaster {
+			n.proposer.progress = append(n.proposer.progress, progress{})
 		}
 		return Seat(len(n.cfg.Seats) - 1)
 	}
 	free := NoSeat
 	for seat := range Seat(MaxSeats) {
-		taken := seat == n.cfg.Self || n.mem.Find(n.NameOf(seat)) != nil
-		if !taken && (free == NoSeat || n.lrn.peers[seat].spoken.at <= n.lrn.peers[free].spoken.at) {
+		taken := seat == n.cfg.Self || n.members.Find(n.NameOf(seat)) != nil
+		if !taken && (free == NoSeat || n.learner.peers[seat].spoken.heardAt <= n.learner.peers[free].spoken.heardAt) {
 			free = seat
 		}
 	}
@@ -80,45 +82,45 @@ func (n *Node) freeSeat() Seat {
 // seatMembers acts on the membership that the setting has, or else the genesis: every member
 // gets a seat, and the quorums are counted anew.
 func (n *Node) seatMembers() {
-	if n.mem.Membership = n.loc.chosen.Members; n.mem.At == 0 {
-		n.mem.Membership = n.id.genesis.Membership()
+	if n.members.Membership = n.locality.setting.Members; n.members.At == 0 {
+		n.members.Membership = n.identity.genesis.Membership()
 	}
-	n.id.member, n.id.voters, n.id.others, n.mem.witnesses = 0, 0, nil, 0
-	for seat := range n.lrn.peers {
-		n.lrn.peers[seat].voter = nil
+	n.identity.member, n.identity.voters, n.identity.otherVoters, n.members.witnesses = 0, 0, nil, 0
+	for seat := range n.learner.peers {
+		n.learner.peers[seat].voter = nil
 	}
-	for k := range n.mem.Voters {
-		n.seatVoter(&n.mem.Voters[k])
+	for k := range n.members.Voters {
+		n.seatVoter(&n.members.Voters[k])
 	}
-	for _, l := range n.mem.Learners {
+	for _, l := range n.members.Learners {
 		n.meet(l.Name)
 	}
-	n.id.electorate = Majority(n.id.voters)
-	n.recount()
-	n.eff.PeersChanged = true
+	n.identity.electorate = Majority(n.identity.voters)
+	n.updateQuorum()
+	n.effects.PeersChanged = true
 }
 
 func (n *Node) seatVoter(v *Member) {
 	seat := n.meet(v.Name)
-	n.lrn.peers[seat].voter = v
-	n.id.voters = n.id.voters.With(seat)
+	n.learner.peers[seat].voter = v
+	n.identity.voters = n.identity.voters.With(seat)
 	if v.Witness {
-		n.mem.witnesses = n.mem.witnesses.With(seat)
+		n.members.witnesses = n.members.witnesses.With(seat)
 	}
 	switch {
 	case seat != n.cfg.Self && !v.Incarnation.IsZero():
-		n.id.others = append(n.id.others, seat)
+		n.identity.otherVoters = append(n.identity.otherVoters, seat)
 	case seat == n.cfg.Self && v.Incarnation == n.cfg.Incarnation:
-		n.id.member = v.ID
+		n.identity.member = v.ID
 	}
 }
 
 // voter returns the voter that has a seat in this epoch, nil if none has.
-func (n *Node) voter(seat Seat) *Member { return n.lrn.peers[seat].voter }
+func (n *Node) voter(seat Seat) *Member { return n.learner.peers[seat].voter }
 
 // ranks turns seats into places in the list of voters, which are the same on all nodes of an epoch.
 func (n *Node) ranks(seats SeatSet) (ranks SeatSet) {
-	for rank, v := range n.mem.Voters {
+	for rank, v := range n.members.Voters {
 		if seats.Has(n.SeatOf(v.Name)) {
 			ranks = ranks.With(Seat(rank))
 		}
@@ -129,18 +131,18 @@ func (n *Node) ranks(seats SeatSet) (ranks SeatSet) {
 // Differences lists where the configuration file differs from what the cluster
 // goes by; the cluster's word counts.
 func (n *Node) Differences() (out []string) {
-	g := n.id.genesis
+	g := n.identity.genesis
 	if g == nil {
 		return nil
 	}
 	if g.Rule != n.cfg.Rule {
 		out = append(out, fmt.Sprintf("quorum_rule: the configuration says %v, the cluster began with %v", n.cfg.Rule, g.Rule))
 	}
-	for _, s := range n.mem.file {
-		out = append(out, s.differences(n.mem.Voter(s.Name))...)
+	for _, s := range n.members.file {
+		out = append(out, s.differences(n.members.Voter(s.Name))...)
 	}
-	for _, v := range n.mem.Voters {
-		if !slices.ContainsFunc(n.mem.file, func(s SeatConfig) bool { return s.Name == v.Name }) {
+	for _, v := range n.members.Voters {
+		if !slices.ContainsFunc(n.members.file, func(s SeatConfig) bool { return s.Name == v.Name }) {
 			out = append(out, v.Name+": a voter that the configuration doesn't list")
 		}
 	}

@@ -55,12 +55,12 @@ func (s Setting) After(i Instance, w Waiver) Setting {
 	if w.Provisional && s.Has(dc) && !slices.Contains(s.Provisional, dc) {
 		return s
 	}
-	s.Waived, s.Provisional = marked(s.Waived, dc, w.Waived), marked(s.Provisional, dc, w.Waived && w.Provisional)
+	s.Waived, s.Provisional = withName(s.Waived, dc, w.Waived), withName(s.Provisional, dc, w.Waived && w.Provisional)
 	return s
 }
 
-// marked returns a copy of ascending names with a name in it, or without.
-func marked(names []string, name string, in bool) (out []string) {
+// withName returns a copy of ascending names with a name in it, or without.
+func withName(names []string, name string, in bool) (out []string) {
 	for _, other := range names {
 		if other != name {
 			out = append(out, other)
@@ -81,11 +81,11 @@ func (s Setting) InForce(i Instance) Setting {
 	if !c.dueAt(i) {
 		return s
 	}
-	s.Members = s.Members.after(c)
+	s.Members = s.Members.withChange(c)
 	for _, dc := range s.Waived {
 		gone := !slices.Contains(s.Members.Datacentres(), dc)
 		if gone || dc == c.In.Datacentre && slices.Contains(s.Provisional, dc) {
-			s.Waived, s.Provisional = marked(s.Waived, dc, false), marked(s.Provisional, dc, false)
+			s.Waived, s.Provisional = withName(s.Waived, dc, false), withName(s.Provisional, dc, false)
 		}
 	}
 	return s

@@ -16,34 +16,34 @@ type SnapshotSource struct {
 // a master or a candidate: what they count must be their own. A node that only asks whether it
 // may stand stops asking and takes the snapshot; else, without a master, it would ask for ever.
 func (n *Node) onSnapshotOffer(from Seat, m *SnapshotOffer) {
-	n.lrn.peers[from].commit = max(n.lrn.peers[from].commit, m.Commit)
-	if n.lrn.installing || n.pro.role >= RoleCandidate || m.Instance <= n.lrn.applied {
+	n.learner.peers[from].commit = max(n.learner.peers[from].commit, m.Commit)
+	if n.learner.installing || n.proposer.role >= RoleCandidate || m.Instance <= n.learner.applied {
 		return
 	}
-	n.lrn.fetchUntil = n.now.Add(fetchWait)
-	n.lrn.source = from // if nothing comes of it, another peer is next
-	n.eff.Install = append(n.eff.Install, SnapshotSource{From: from, Instance: m.Instance})
+	n.learner.fetchDeadline = n.now.Add(minFetchTimeout)
+	n.learner.source = from // if nothing comes of it, another peer is next
+	n.effects.Install = append(n.effects.Install, SnapshotSource{From: from, Instance: m.Instance})
 }
 
 // onInstalling notes that the host is installing a snapshot, or gave it up. As
 // long as it does, this node fetches nothing and doesn't stand; it may have stood up
 // in the very Step that took the offer.
 func (n *Node) onInstalling(on bool) {
-	n.lrn.installing = on
+	n.learner.installing = on
 	if on {
 		n.withdraw()
 	} else {
-		n.lrn.fetchUntil = n.now.Add(fetchWait)
+		n.learner.fetchDeadline = n.now.Add(minFetchTimeout)
 	}
 }
 
 // withdraw leaves the ballot that this node leads or stands in, if any.
 func (n *Node) withdraw() {
 	switch {
-	case n.pro.role == RoleMaster:
-		n.giveUp()
-	case n.pro.role >= RoleAsking:
-		n.abandon(n.jitter())
+	case n.proposer.role == RoleMaster:
+		n.stepDownAndBackOff()
+	case n.proposer.role >= RoleAsking:
+		n.abandonCampaign(n.jitter())
 	}
 }
 
@@ -52,45 +52,45 @@ func (n *Node) withdraw() {
 // for its log is right, but neither stands nor serves.
 func (n *Node) onRebuild() {
 	n.withdraw()
-	n.forgetMarks()
-	n.lrn.rebuilding, n.lrn.applied = true, 0
-	n.lrn.fetchUntil = n.now
+	n.forgetDigests()
+	n.learner.rebuilding, n.learner.applied = true, 0
+	n.learner.fetchDeadline = n.now
 }
 
 // onInstalled: the state machine is now what every node had after instance
 // Through, durably (spec: InstallSnapshot). Own entries above it stay.
 func (n *Node) onInstalled(in Installed) {
-	if n.pro.role >= RoleAsking {
-		assertf("%v installs a snapshot", n.pro.role)
+	if n.proposer.role >= RoleAsking {
+		assertf("%v installs a snapshot", n.proposer.role)
 	}
-	if in.Through < n.lrn.applied {
-		assertf("snapshot of instance %d under applied %d", in.Through, n.lrn.applied)
+	if in.Through < n.learner.applied {
+		assertf("snapshot of instance %d under applied %d", in.Through, n.learner.applied)
 	}
-	n.lrn.installing, n.lrn.rebuilding = false, false
-	n.lrn.applied = in.Through
-	n.forgetMarks()
-	n.failLeft() // what the snapshot covers is applied by nobody here, and so answered by nobody
+	n.learner.installing, n.learner.rebuilding = false, false
+	n.learner.applied = in.Through
+	n.forgetDigests()
+	n.failCarried() // what the snapshot covers is applied by nobody here, and so answered by nobody
 	if s, err := DecodeSetting(in.Setting); err == nil {
-		n.takeSetting(s)
+		n.adoptSetting(s)
 	} else {
-		n.refuse("malformed locality setting")
+		n.countRefusal("malformed locality setting")
 	}
-	more := in.Through > n.lrn.commit
+	more := in.Through > n.learner.commit
 	if more {
-		n.passCommit(in.Through)
+		n.setCommit(in.Through)
 	}
-	n.save()
+	n.saveHardState()
 	n.trace(Event{Action: ActInstall, Instance: in.Through})
 	if more {
 		n.everybodyAdopted()
-		n.unpark(n.acc.promised)
+		n.unpark(n.acceptor.promised)
 	}
-	n.lrn.fetchUntil = n.now // nobody tells a learner: it goes on asking
-	n.fetchMore(n.lrn.source)
+	n.learner.fetchDeadline = n.now // nobody tells a learner: it goes on asking
+	n.fetchMore(n.learner.source)
 }
 
 // relay hands a snapshot message to the host.
-func (n *Node) relay(env *Envelope) { n.eff.Relay = append(n.eff.Relay, *env) }
+func (n *Node) relay(env *Envelope) { n.effects.Relay = append(n.effects.Relay, *env) }
 
 // Address returns an envelope from this node to a seat, for the host's snapshot
 // messages.

@@ -41,13 +41,13 @@ func TestAsk_AYesToAnEarlierQuestionDoesNotCount(t *testing.T) {
 	old := sent[*Ask](s.eff.Send).B
 	s.hear(2, &Nack{B: old, Reason: RefusedPromised, Promised: b2})
 	s.hear(1, &Nack{B: old, Reason: RefusedPromised, Promised: Ballot{1, 2}})
-	for from := s.now; s.n.els.ask == old || s.n.Role() != RoleAsking; s.wait(testLease / 10) {
+	for from := s.now; s.n.election.preVoteBallot == old || s.n.Role() != RoleAsking; s.wait(testLease / 10) {
 		require.Less(t, s.now.Sub(from), 9*testLease, "it asks about a higher ballot")
 	}
 	s.hear(1, &AskYes{B: old})
 	require.Equal(t, RoleAsking, s.n.Role())
 	require.True(t, s.n.Promised().IsZero())
-	s.hear(1, &AskYes{B: s.n.els.ask})
+	s.hear(1, &AskYes{B: s.n.election.preVoteBallot})
 	require.Equal(t, RoleCandidate, s.n.Role())
 	require.Equal(t, Ballot{b2.Round + 1, 1}, s.n.Promised(), "above all that it heard of")
 }
@@ -217,7 +217,7 @@ func TestGiveUp_TheOnlyOneWhoMayLeadStandsAgainAtOnce(t *testing.T) {
 		cfg.Masters = masters
 		n, err := New(cfg, Restored{Genesis: soloGenesis(), Adopted: 0b111}, 1000)
 		require.NoError(t, err)
-		n.id.answered = 0b111 // its start is long ago
+		n.identity.answered = 0b111 // its start is long ago
 		s := (&solo{t: t, n: n, now: 1000, g: soloGenesis()}).reign()
 		s.step(DropMaster{})
 		require.Equal(t, masters == 0b001, s.eff.Wake < s.now.Add(testLease/2))

@@ -14,23 +14,23 @@ import (
 // shared: they are immutable.
 func (n *Node) Clone() *Node {
 	c := *n
-	c.id.others = slices.Clone(n.id.others)
-	c.id.blankIncs = slices.Clone(n.id.blankIncs)
-	c.loc.waiting = slices.Clone(n.loc.waiting)
-	for k := range n.mrk.kept { // what its elements hold is replaced, never changed
-		c.mrk.kept[k] = slices.Clone(n.mrk.kept[k])
+	c.identity.otherVoters = slices.Clone(n.identity.otherVoters)
+	c.identity.blankIncarnations = slices.Clone(n.identity.blankIncarnations)
+	c.locality.waiting = slices.Clone(n.locality.waiting)
+	for k := range n.digests.kept { // what its elements hold is replaced, never changed
+		c.digests.kept[k] = slices.Clone(n.digests.kept[k])
 	}
-	c.acc.held = slices.Clone(n.acc.held)
-	c.acc.parked = slices.Clone(n.acc.parked)
-	c.pro.props = slices.Clone(n.pro.props)
-	c.pro.again = slices.Clone(n.pro.again)
-	c.pro.left = slices.Clone(n.pro.left)
-	c.pro.heirs = slices.Clone(n.pro.heirs)
-	c.lrn.peers = slices.Clone(n.lrn.peers)
-	c.els.promises = slices.Clone(n.els.promises)
+	c.acceptor.accepted = slices.Clone(n.acceptor.accepted)
+	c.acceptor.parked = slices.Clone(n.acceptor.parked)
+	c.proposer.inFlight = slices.Clone(n.proposer.inFlight)
+	c.proposer.backlog = slices.Clone(n.proposer.backlog)
+	c.proposer.carried = slices.Clone(n.proposer.carried)
+	c.proposer.progress = slices.Clone(n.proposer.progress)
+	c.learner.peers = slices.Clone(n.learner.peers)
+	c.election.promises = slices.Clone(n.election.promises)
 	c.log.pending = slices.Clone(n.log.pending)
-	c.eff = Effects{}
-	c.drop = map[string]uint64{}
+	c.effects = Effects{}
+	c.refusals = map[string]uint64{}
 	return &c
 }
 
@@ -40,31 +40,31 @@ func (n *Node) Clone() *Node {
 // it returns by how much they are less than before. What it knows of possible successors goes too if
 // nobody will ever tell it to hand over.
 func (n *Node) Forget(heirs bool) Position {
-	was := n.log.reached
-	n.log.position, n.log.reached, n.log.durable.position = n.log.position-was, 0, 0
+	was := n.log.durablePosition
+	n.log.lastPosition, n.log.durablePosition, n.log.durable.position = n.log.lastPosition-was, 0, 0
 	for k := range n.log.pending {
 		n.log.pending[k].position -= was
 	}
-	for k := range n.acc.held {
-		h := &n.acc.held[k]
+	for k := range n.acceptor.accepted {
+		h := &n.acceptor.accepted[k]
 		h.position = max(h.position, was) - was
 	}
-	for k := range n.lrn.peers {
-		p := &n.lrn.peers[k]
-		if p.commit < n.lrn.commit {
+	for k := range n.learner.peers {
+		p := &n.learner.peers[k]
+		if p.commit < n.learner.commit {
 			p.commit = 0
 		}
 		p.acked = Acknowledged{}
 	}
 	n.forgetMembers()
-	if n.lrn.wanted <= n.lrn.commit {
-		n.lrn.wanted = 0
+	if n.learner.fetchThrough <= n.learner.commit {
+		n.learner.fetchThrough = 0
 	}
-	if n.els.heard <= n.acc.promised.Round {
-		n.els.heard = 0
+	if n.election.highestRound <= n.acceptor.promised.Round {
+		n.election.highestRound = 0
 	}
 	if heirs {
-		clear(n.pro.heirs)
+		clear(n.proposer.progress)
 	}
 	return was
 }
@@ -72,22 +72,22 @@ func (n *Node) Forget(heirs bool) Position {
 // forgetMembers is Forget for explorers that propose one change of voters themselves: nobody is
 // admitted for its reports, and a voter that is believed unasked stays one while it matters.
 func (n *Node) forgetMembers() {
-	n.pro.admit.due = false
-	if n.mem.newest <= n.mem.Epoch {
-		n.mem.newest = 0
+	n.proposer.admissions.due = false
+	if n.members.newestEpoch <= n.members.Epoch {
+		n.members.newestEpoch = 0
 	}
-	for k := range n.lrn.peers {
-		p := &n.lrn.peers[k]
+	for k := range n.learner.peers {
+		p := &n.learner.peers[k]
 		p.applicant = applicant{}
-		if p.epoch <= n.mem.Epoch {
+		if p.epoch <= n.members.Epoch {
 			p.epoch = 0
 		}
 		switch {
 		case p.voter == nil:
-		case n.mem.Epoch != 0:
-			p.asked, p.incarnation = Incarnation{}, Incarnation{}
-		case n.NameOf(Seat(k)) != n.mem.Change.Out:
-			p.asked = Incarnation{}
+		case n.members.Epoch != 0:
+			p.fetchedFrom, p.incarnation = Incarnation{}, Incarnation{}
+		case n.NameOf(Seat(k)) != n.members.Change.Out:
+			p.fetchedFrom = Incarnation{}
 		}
 	}
 }
@@ -129,7 +129,7 @@ func (n *Node) LoadState(state, timers []byte) error {
 			return fmt.Errorf("%w: %d bytes", errState, len(part.b))
 		}
 	}
-	n.check()
+	n.checkInvariants()
 	return nil
 }
 
@@ -138,36 +138,36 @@ func (n *Node) LoadState(state, timers []byte) error {
 func (n *Node) codeState(c *coder) {
 	n.codeIdentity(c)
 	n.codeLocality(c)
-	n.codeMarks(c)
-	c.ballot(&n.acc.promised)
-	c.instance(&n.acc.base)
-	list(c, &n.acc.held, func(e *heldEntry) {
+	n.codeDigests(c)
+	c.ballot(&n.acceptor.promised)
+	c.instance(&n.acceptor.commit)
+	list(c, &n.acceptor.accepted, func(e *acceptedEntry) {
 		c.ballot(&e.ballot)
 		c.value(&e.value)
 		word(c, &e.position)
 	})
-	list(c, &n.acc.parked, c.entry)
+	list(c, &n.acceptor.parked, c.entry)
 	n.codeDamage(c)
 	n.codeProposer(c)
-	c.instance(&n.lrn.commit)
-	c.instance(&n.lrn.applied)
-	c.instance(&n.lrn.wanted)
-	c.bool(&n.lrn.installing)
-	c.bool(&n.lrn.rebuilding)
-	word(c, &n.lrn.source)
-	list(c, &n.lrn.peers, func(p *peer) {
+	c.instance(&n.learner.commit)
+	c.instance(&n.learner.applied)
+	c.instance(&n.learner.fetchThrough)
+	c.bool(&n.learner.installing)
+	c.bool(&n.learner.rebuilding)
+	word(c, &n.learner.source)
+	list(c, &n.learner.peers, func(p *peer) {
 		c.bytes(p.incarnation[:])
 		c.instance(&p.commit)
 		c.ballot(&p.acked.B)
 		c.instance(&p.acked.Through)
 	})
 	n.codeElection(c)
-	c.ballot(&n.lse.grant)
-	word(c, &n.lse.longest)
-	c.ballot(&n.lse.quiet)
-	c.ballot(&n.lse.released)
-	word(c, &n.lse.round)
-	word(c, &n.lse.heard)
+	c.ballot(&n.lease.grant)
+	word(c, &n.lease.longestPeriod)
+	c.ballot(&n.lease.quarantineBallot)
+	c.ballot(&n.lease.released)
+	word(c, &n.lease.round)
+	word(c, &n.lease.heardMaster)
 	n.codeLog(c)
 	n.codeMembers(c)
 }
@@ -175,33 +175,33 @@ func (n *Node) codeState(c *coder) {
 // codeMembers visits what the setting doesn't tell of members, and seats those that it does.
 func (n *Node) codeMembers(c *coder) {
 	if n.cfg.speaks() >= membersVersion {
-		met := slices.Clone(n.cfg.Seats[len(n.mem.file):])
+		met := slices.Clone(n.cfg.Seats[len(n.members.file):])
 		list(c, &met, func(s *SeatConfig) { c.string(&s.Name); c.bool(&s.Learner) })
 		if !c.encode {
-			n.cfg.Seats = slices.Concat(n.mem.file, met)
+			n.cfg.Seats = slices.Concat(n.members.file, met)
 		}
 		n.codeAdmissions(c)
 	}
-	if c.Failed = c.Failed || len(n.lrn.peers) != len(n.cfg.Seats); c.encode || c.Failed {
+	if c.Failed = c.Failed || len(n.learner.peers) != len(n.cfg.Seats); c.encode || c.Failed {
 		return
 	}
-	if n.mem.Membership = (Membership{}); n.id.genesis != nil {
+	if n.members.Membership = (Membership{}); n.identity.genesis != nil {
 		n.seatMembers()
 	}
 }
 
 func (n *Node) codeAdmissions(c *coder) {
-	c.string(&n.mem.departed.Name)
-	word(c, &n.mem.departed.ID)
-	c.bytes(n.mem.departed.Incarnation[:])
-	c.instance(&n.mem.newest)
-	c.ballot(&n.mem.resumed)
-	c.bool(&n.pro.admit.due)
-	c.instance(&n.pro.admit.poll.commit)
-	for k := range n.lrn.peers {
-		p := &n.lrn.peers[k]
+	c.string(&n.members.departed.Name)
+	word(c, &n.members.departed.ID)
+	c.bytes(n.members.departed.Incarnation[:])
+	c.instance(&n.members.newestEpoch)
+	c.ballot(&n.members.resumedBallot)
+	c.bool(&n.proposer.admissions.due)
+	c.instance(&n.proposer.admissions.poll.commit)
+	for k := range n.learner.peers {
+		p := &n.learner.peers[k]
 		c.instance(&p.epoch)
-		c.bytes(p.asked[:])
+		c.bytes(p.fetchedFrom[:])
 		c.applicant(&p.applicant)
 	}
 }
@@ -221,141 +221,141 @@ func (c *coder) applicant(a *applicant) {
 }
 
 func (n *Node) codeDamage(c *coder) {
-	d := &n.acc.damage
+	d := &n.acceptor.damage
 	list(c, &d.unknown, func(u *Unknown) { c.instance(&u.Instance); c.ballot(&u.Ballot) })
-	c.instance(&d.reach)
-	c.bool(&d.vague)
-	c.bool(&d.unsure)
-	c.ballot(&d.ballot)
-	c.instance(&d.above)
-	word(c, &n.acc.voidID)
+	c.instance(&d.lastAccepted)
+	c.bool(&d.extentUnknown)
+	c.bool(&d.needsBarrier)
+	c.ballot(&d.promisedAtStart)
+	c.instance(&d.commitAtStart)
+	word(c, &n.acceptor.voidID)
 }
 
 func (n *Node) codeIdentity(c *coder) {
-	c.genesis(&n.id.genesis)
-	c.genesis(&n.id.pending)
-	word(c, &n.id.adopted)
-	word(c, &n.id.member)
-	word(c, &n.id.voters)
-	list(c, &n.id.others, func(s *Seat) { word(c, s) })
-	word(c, &n.id.pendingAdopted)
-	word(c, &n.id.pendingAt)
-	word(c, &n.id.blanks)
-	list(c, &n.id.blankIncs, func(i *Incarnation) { c.bytes(i[:]) })
-	word(c, &n.id.waived)
-	word(c, &n.id.answered)
-	c.bool(&n.id.joins)
-	n.id.electorate = Majority(n.id.voters)
+	c.genesis(&n.identity.genesis)
+	c.genesis(&n.identity.pending)
+	word(c, &n.identity.adopted)
+	word(c, &n.identity.member)
+	word(c, &n.identity.voters)
+	list(c, &n.identity.otherVoters, func(s *Seat) { word(c, s) })
+	word(c, &n.identity.pendingAdopted)
+	word(c, &n.identity.pendingPosition)
+	word(c, &n.identity.blanks)
+	list(c, &n.identity.blankIncarnations, func(i *Incarnation) { c.bytes(i[:]) })
+	word(c, &n.identity.bootstrapWithout)
+	word(c, &n.identity.answered)
+	c.bool(&n.identity.joins)
+	n.identity.electorate = Majority(n.identity.voters)
 }
 
 func (n *Node) codeLocality(c *coder) {
 	var setting Value
-	if c.encode && n.loc.chosen.At != 0 {
-		setting = EncodeSetting(nil, n.loc.chosen)
+	if c.encode && n.locality.setting.At != 0 {
+		setting = EncodeSetting(nil, n.locality.setting)
 	}
 	c.value(&setting)
-	c.instance(&n.loc.last)
-	list(c, &n.loc.waiting, func(w *awaited) { c.instance(&w.at); word(c, &w.ticket) })
+	c.instance(&n.locality.lastWaiver)
+	list(c, &n.locality.waiting, func(w *waiverRequest) { c.instance(&w.instance); word(c, &w.requestID) })
 	if !c.encode {
 		c.Failed = n.restoreSetting(setting) != nil || c.Failed
 	}
 }
 
-func (n *Node) codeMarks(c *coder) {
-	for k := range n.mrk.kept {
-		list(c, &n.mrk.kept[k], func(m *ownMark) {
+func (n *Node) codeDigests(c *coder) {
+	for k := range n.digests.kept {
+		list(c, &n.digests.kept[k], func(m *keptDigest) {
 			c.instance(&m.Instance)
 			word(c, &m.Kind)
 			c.bytes(m.Sum[:])
 			word(c, &m.agree)
 			list(c, &m.differ, func(d *seatSum) { word(c, &d.seat); c.bytes(d.sum[:]) })
 		})
-		c.instance(&n.mrk.verified[k])
-		c.instance(&n.mrk.doubt[k])
+		c.instance(&n.digests.verified[k])
+		c.instance(&n.digests.doubt[k])
 	}
-	word(c, &n.mrk.verdict)
-	word(c, &n.mrk.points)
+	word(c, &n.digests.verdict)
+	word(c, &n.digests.freezes)
 }
 
 func (n *Node) codeProposer(c *coder) {
-	word(c, &n.pro.role)
-	word(c, &n.pro.master)
-	c.ballot(&n.pro.ballot)
-	c.instance(&n.pro.first)
-	c.instance(&n.pro.barrier)
-	list(c, &n.pro.props, func(p *proposal) { word(c, &p.votes); word(c, &p.ticket) })
-	list(c, &n.pro.again, c.entry)
-	list(c, &n.pro.left, func(p *Proposed) { word(c, &p.Ticket); c.ballot(&p.Ballot); c.instance(&p.Instance) })
-	c.ballot(&n.pro.lift.over)
-	list(c, &n.pro.heirs, func(h *heir) { c.instance(&h.through); c.bool(&h.fit); c.bool(&h.lags); c.string(&h.address) })
-	c.bool(&n.pro.hand.on)
-	word(c, &n.pro.hand.to)
-	word(c, &n.pro.hand.ticket)
-	c.bool(&n.pro.hand.wish)
+	word(c, &n.proposer.role)
+	word(c, &n.proposer.master)
+	c.ballot(&n.proposer.ballot)
+	c.instance(&n.proposer.first)
+	c.instance(&n.proposer.barrier)
+	list(c, &n.proposer.inFlight, func(p *proposal) { word(c, &p.votes); word(c, &p.requestID) })
+	list(c, &n.proposer.backlog, c.entry)
+	list(c, &n.proposer.carried, func(p *Proposed) { word(c, &p.Ticket); c.ballot(&p.Ballot); c.instance(&p.Instance) })
+	c.ballot(&n.proposer.bump.higherPromise)
+	list(c, &n.proposer.progress, func(h *progress) { c.instance(&h.match); c.bool(&h.ready); c.bool(&h.lags); c.string(&h.address) })
+	c.bool(&n.proposer.handOver.active)
+	word(c, &n.proposer.handOver.target)
+	word(c, &n.proposer.handOver.requestID)
+	c.bool(&n.proposer.handOver.forPreferred)
 }
 
 func (n *Node) codeElection(c *coder) {
-	c.instance(&n.els.from)
-	c.ballot(&n.els.ask)
-	word(c, &n.els.yes)
-	list(c, &n.els.promises, func(p *promiseOf) { word(c, &p.seat); list(c, &p.entries, c.entry) })
-	word(c, &n.els.heard)
-	c.bool(&n.els.eager)
-	c.bool(&n.els.fit.shy)
-	word(c, &n.els.fit.vain)
-	c.ballot(&n.bye.ballot)
-	c.instance(&n.bye.commit)
-	word(c, &n.bye.to)
+	c.instance(&n.election.from)
+	c.ballot(&n.election.preVoteBallot)
+	word(c, &n.election.granted)
+	list(c, &n.election.promises, func(p *receivedPromise) { word(c, &p.seat); list(c, &p.entries, c.entry) })
+	word(c, &n.election.highestRound)
+	c.bool(&n.election.campaignWhenCaughtUp)
+	c.bool(&n.election.readiness.declined)
+	word(c, &n.election.readiness.failedTerms)
+	c.ballot(&n.release.ballot)
+	c.instance(&n.release.commit)
+	word(c, &n.release.successor)
 }
 
 func (n *Node) codeLog(c *coder) {
-	mark := func(m *hardMark) {
+	mark := func(m *savedState) {
 		word(c, &m.position)
 		c.ballot(&m.promised)
 		word(c, &m.longest)
 	}
-	word(c, &n.log.position)
-	word(c, &n.log.reached)
+	word(c, &n.log.lastPosition)
+	word(c, &n.log.durablePosition)
 	mark(&n.log.durable)
 	list(c, &n.log.pending, mark)
 }
 
 func (n *Node) codeTimers(c *coder) {
 	word(c, &n.rng.state)
-	for _, t := range []*Instant{&n.now, &n.id.probeAt, &n.pro.noticeAt, &n.pro.leftUntil, &n.pro.lift.at,
-		&n.lrn.fetchUntil, &n.els.standAt, &n.els.abstainTo, &n.els.retryAt, &n.els.giveUpAt,
-		&n.els.fit.since, &n.els.giveWay.until, &n.lrn.lag.since,
-		&n.pro.hand.until, &n.pro.hand.pushAt, &n.pro.hand.notBefore, &n.bye.at, &n.bye.until,
-		&n.lse.grantEnd, &n.lse.quietEnd, &n.lse.end, &n.lse.nextAt, &n.lse.mustBy, &n.mrk.pointAt, &n.acc.damage.since, &n.lse.heardEnd, &n.far.nextAt,
-		&n.mem.reportAt, &n.pro.admit.since, &n.pro.admit.freezeAt, &n.pro.admit.poll.since} {
+	for _, t := range []*Instant{&n.now, &n.identity.probeAt, &n.proposer.noticeAt, &n.proposer.carriedUntil, &n.proposer.bump.dueAt,
+		&n.learner.fetchDeadline, &n.election.campaignAt, &n.election.abstainUntil, &n.election.retryAt, &n.election.deadline,
+		&n.election.readiness.readySince, &n.election.lagBackoff.until, &n.learner.lag.since,
+		&n.proposer.handOver.deadline, &n.proposer.handOver.heartbeatAt, &n.proposer.handOver.notBefore, &n.release.resendAt, &n.release.until,
+		&n.lease.grantEnd, &n.lease.quarantineEnd, &n.lease.end, &n.lease.heartbeatAt, &n.lease.stepDownAt, &n.digests.freezeAt, &n.acceptor.damage.progressAt, &n.lease.heardMasterUntil, &n.leap.nextAt,
+		&n.members.reportAt, &n.proposer.admissions.since, &n.proposer.admissions.freezeAt, &n.proposer.admissions.poll.since} {
 		word(c, t)
 	}
-	word(c, &n.pro.admit.freezes)
-	word(c, &n.far.doubled)
-	word(c, &n.els.hurry)
-	word(c, &n.els.giveWay.wait)
-	c.instance(&n.lrn.lag.commit)
-	word(c, &n.pro.pace.toSync)
-	word(c, &n.pro.pace.toChoose)
-	word(c, &n.els.vain)
-	word(c, &n.lrn.asked)
-	word(c, &n.lrn.patience)
-	for k := range n.lse.rounds {
-		r := &n.lse.rounds[k]
+	word(c, &n.proposer.admissions.freezes)
+	word(c, &n.leap.doubled)
+	word(c, &n.election.retryBackoff)
+	word(c, &n.election.lagBackoff.wait)
+	c.instance(&n.learner.lag.commit)
+	word(c, &n.proposer.pace.toSync)
+	word(c, &n.proposer.pace.toChoose)
+	word(c, &n.election.failedElections)
+	word(c, &n.learner.fetchStartedAt)
+	word(c, &n.learner.fetchTimeout)
+	for k := range n.lease.rounds {
+		r := &n.lease.rounds[k]
 		word(c, &r.round)
 		word(c, &r.sentAt)
 		word(c, &r.grants)
 	}
-	for k := range n.pro.props {
-		word(c, &n.pro.props[k].since)
+	for k := range n.proposer.inFlight {
+		word(c, &n.proposer.inFlight[k].proposedAt)
 	}
-	for k := range n.pro.heirs {
-		word(c, &n.pro.heirs[k].granted)
+	for k := range n.proposer.progress {
+		word(c, &n.proposer.progress[k].grantedAt)
 	}
-	for k := range n.lrn.peers {
-		word(c, &n.lrn.peers[k].owes)
-		word(c, &n.lrn.peers[k].voterHeardAt)
-		word(c, &n.lrn.peers[k].applicant.heardAt)
+	for k := range n.learner.peers {
+		word(c, &n.learner.peers[k].unansweredSince)
+		word(c, &n.learner.peers[k].voterHeardAt)
+		word(c, &n.learner.peers[k].applicant.heardAt)
 	}
 }
 
@@ -457,12 +457,12 @@ func list[T any](c *coder, s *[]T, item func(*T)) {
 func (n *Node) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %v promised %v commit %d applied %d last %d", n.cfg.Seats[n.cfg.Self].Name,
-		n.pro.role, n.acc.promised, n.lrn.commit, n.lrn.applied, n.acc.last())
-	if n.pro.role >= RoleCandidate {
-		fmt.Fprintf(&b, " ballot %v in flight %d", n.pro.ballot, len(n.pro.props))
+		n.proposer.role, n.acceptor.promised, n.learner.commit, n.learner.applied, n.acceptor.last())
+	if n.proposer.role >= RoleCandidate {
+		fmt.Fprintf(&b, " ballot %v in flight %d", n.proposer.ballot, len(n.proposer.inFlight))
 	}
-	if n.lse.grantEnd > n.now {
-		fmt.Fprintf(&b, " grants %v for %v", n.lse.grant, n.lse.grantEnd.Sub(n.now).Round(time.Millisecond))
+	if n.lease.grantEnd > n.now {
+		fmt.Fprintf(&b, " grants %v for %v", n.lease.grant, n.lease.grantEnd.Sub(n.now).Round(time.Millisecond))
 	}
 	if left := n.LeaseEnd().Sub(n.now); left > 0 {
 		fmt.Fprintf(&b, " lease %v", left.Round(time.Millisecond))

@@ -96,13 +96,13 @@ func TestForget_IsNeverMissed(t *testing.T) {
 				require.Equal(t, x.Position, y.Position+by)
 				require.Equal(t, x.Wake, y.Wake)
 			}
-			if newest := whole.log.position; newest > whole.log.reached {
+			if newest := whole.log.lastPosition; newest > whole.log.durablePosition {
 				same(c.now, Durable{Through: newest}, Durable{Through: newest - by})
 			}
-			b := Ballot{Round: whole.acc.promised.Round + 1, Member: h.node.id.member%3 + 1}
+			b := Ballot{Round: whole.acceptor.promised.Round + 1, Member: h.node.identity.member%3 + 1}
 			from := Seat(b.Member - 1)
-			same(c.now, Deliver{Envelope: c.hosts[from].node.envelope(h.cfg.Self, &Ask{B: b, From: whole.lrn.commit + 1})},
-				Deliver{Envelope: c.hosts[from].node.envelope(h.cfg.Self, &Ask{B: b, From: whole.lrn.commit + 1})})
+			same(c.now, Deliver{Envelope: c.hosts[from].node.envelope(h.cfg.Self, &Ask{B: b, From: whole.learner.commit + 1})},
+				Deliver{Envelope: c.hosts[from].node.envelope(h.cfg.Self, &Ask{B: b, From: whole.learner.commit + 1})})
 			for n := range 30 {
 				now := c.now.Add(time.Duration(n*n) * 20 * time.Millisecond)
 				same(now, Tick{}, Tick{})

@@ -48,5 +48,5 @@ func TestStranger_SpeaksNoVersionForAnybody(t *testing.T) {
 	env := s.from(1, &Probe{})
 	env.ToInc, env.Version = Incarnation{}, Version
 	s.step(Deliver{env})
-	require.Equal(t, OldestVersion, s.n.lrn.peers[1].spoken.version)
+	require.Equal(t, OldestVersion, s.n.learner.peers[1].spoken.version)
 }

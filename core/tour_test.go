@@ -84,10 +84,10 @@ func TestTour_Updates(t *testing.T) {
 		writes 3="b" in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 1: 3="b"`)
 	// Beyond the window the host gathers updates, for the next instance to hold them all.
-	require.Equal(t, n.n.pro.pace.window()-2, n.n.Room())
+	require.Equal(t, n.n.proposer.pace.window()-2, n.n.Room())
 	// n1's vote for both; with n0's own they are chosen, in order.
 	n.hears(1, &Accepted{B: Ballot{1, 1}, Through: 3, Commit: 1}, ``)
-	n.does(Durable{Through: n.n.log.position - 1}, `applies through 2`)
+	n.does(Durable{Through: n.n.log.lastPosition - 1}, `applies through 2`)
 	n.synced(`applies through 3`)
 	// That they are rides on the next proposal…
 	n.does(Propose{Ticket: 9, Value: val("c")}, `
@@ -260,7 +260,7 @@ type tourist struct{ *solo }
 func tour(t *testing.T, r Restored) *tourist { return &tourist{newSolo(t, r)} }
 
 func (n *tourist) hears(from Seat, m Message, want string) { n.does(Deliver{n.from(from, m)}, want) }
-func (n *tourist) synced(want string)                      { n.does(Durable{Through: n.n.log.position}, want) }
+func (n *tourist) synced(want string)                      { n.does(Durable{Through: n.n.log.lastPosition}, want) }
 
 func (n *tourist) does(in Input, want string)         { n.t.Helper(); n.later(0, in, want) }
 func (n *tourist) after(d time.Duration, want string) { n.t.Helper(); n.later(d, Tick{}, want) }

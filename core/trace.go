@@ -79,13 +79,13 @@ func (r Role) String() string { return roleNames[r] }
 
 // Restarted tells, for a node that has not stepped yet, what its TLog gave back.
 func (n *Node) Restarted() []Event {
-	e := Event{Promised: n.acc.promised, Commit: n.lrn.commit, Role: n.pro.role, Period: n.lse.longest}
-	e.Action, e.Round = ActRestart, uint64(n.lse.longest) // 0: never granted
+	e := Event{Promised: n.acceptor.promised, Commit: n.learner.commit, Role: n.proposer.role, Period: n.lease.longestPeriod}
+	e.Action, e.Round = ActRestart, uint64(n.lease.longestPeriod) // 0: never granted
 	events := []Event{e}
-	events[0].Instance = n.loc.chosen.Members.Epoch // a store that has outlived its log has one too
+	events[0].Instance = n.locality.setting.Members.Epoch // a store that has outlived its log has one too
 	e.Round, e.Period = 0, 0
-	for k, h := range n.acc.held {
-		e.Action, e.Ballot, e.Instance, e.Digest = ActHeld, h.ballot, n.acc.base+Instance(k)+1, h.value.Digest()
+	for k, h := range n.acceptor.accepted {
+		e.Action, e.Ballot, e.Instance, e.Digest = ActHeld, h.ballot, n.acceptor.commit+Instance(k)+1, h.value.Digest()
 		events = append(events, e)
 	}
 	return events
@@ -94,13 +94,13 @@ func (n *Node) Restarted() []Event {
 // trace adds an event with the node's state after the action. Values are hashed
 // by the caller only when tracing is wanted.
 func (n *Node) trace(e Event) {
-	e.Promised, e.Commit, e.Role = n.acc.promised, n.lrn.commit, n.pro.role
-	n.eff.Trace = append(n.eff.Trace, e)
+	e.Promised, e.Commit, e.Role = n.acceptor.promised, n.learner.commit, n.proposer.role
+	n.effects.Trace = append(n.effects.Trace, e)
 }
 
-// placeTrace gives this Step's events their place in the log.
-func (n *Node) placeTrace() {
-	for k := range n.eff.Trace {
-		n.eff.Trace[k].Position, n.eff.Trace[k].Durable = n.log.position, n.log.reached
+// addPositionsToTrace gives this Step's events their place in the log.
+func (n *Node) addPositionsToTrace() {
+	for k := range n.effects.Trace {
+		n.effects.Trace[k].Position, n.effects.Trace[k].Durable = n.log.lastPosition, n.log.durablePosition
 	}
 }

@@ -55,10 +55,10 @@ func (n *Node) Speaks() byte { return n.cfg.speaks() }
 // the instance that brought it; 0: the cluster began with it.
 func (n *Node) Version() (version byte, since Instance) {
 	version = 1
-	if n.id.genesis != nil {
-		version = max(version, n.id.genesis.Version)
+	if n.identity.genesis != nil {
+		version = max(version, n.identity.genesis.Version)
 	}
-	if s := &n.loc.chosen; s.Version > version {
+	if s := &n.locality.setting; s.Version > version {
 		return s.Version, s.Since
 	}
 	return version, 0
@@ -91,7 +91,7 @@ func (n *Node) Batch(updates [][]byte) Value {
 // spoken is the version that a node was heard to speak, in its own messages.
 type spoken struct {
 	version byte
-	at      Instant // heard last
+	heardAt Instant // heard last
 }
 
 // heardVersion notes what the sender of a message speaks: at least that in which it wrote. It
@@ -100,7 +100,7 @@ func (n *Node) heardVersion(env *Envelope) {
 	if env.ToInc != n.cfg.Incarnation {
 		return
 	}
-	n.lrn.peers[env.From].spoken = spoken{max(env.Version, OldestVersion), n.now}
+	n.learner.peers[env.From].spoken = spoken{max(env.Version, OldestVersion), n.now}
 }
 
 // raiseVersion lets a master raise the cluster's version to what every node speaks. Of
@@ -112,8 +112,8 @@ func (n *Node) raiseVersion() {
 		return
 	}
 	all := n.cfg.speaks()
-	for seat, p := range n.lrn.peers {
-		recent := p.spoken.version != 0 && n.now <= p.spoken.at.Add(n.cfg.LeasePeriod)
+	for seat, p := range n.learner.peers {
+		recent := p.spoken.version != 0 && n.now <= p.spoken.heardAt.Add(n.cfg.LeasePeriod)
 		switch {
 		case Seat(seat) == n.cfg.Self:
 		case recent:
@@ -123,7 +123,7 @@ func (n *Node) raiseVersion() {
 		}
 	}
 	if all > now {
-		n.proposeAlone(VersionValue(all))
+		n.proposeControl(VersionValue(all))
 	}
 }
 
@@ -131,7 +131,7 @@ func (n *Node) raiseVersion() {
 // heard of: what all of them speak.
 func (n *Node) foundedWith(voters SeatSet) byte {
 	all := n.cfg.speaks()
-	for seat, p := range n.lrn.peers {
+	for seat, p := range n.learner.peers {
 		if voters.Has(Seat(seat)) && Seat(seat) != n.cfg.Self {
 			all = min(all, p.spoken.version)
 		}

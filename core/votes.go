@@ -36,15 +36,15 @@ type heardVote struct {
 // Vote says whether this node votes.
 func (n *Node) Vote() Vote {
 	switch {
-	case n.id.genesis == nil || !n.id.voters.Has(n.cfg.Self):
+	case n.identity.genesis == nil || !n.identity.voters.Has(n.cfg.Self):
 		return VoteNone
-	case n.id.member == 0 && slices.Contains(n.mem.Retired, n.cfg.Incarnation):
+	case n.identity.member == 0 && slices.Contains(n.members.Retired, n.cfg.Incarnation):
 		return VoteRetired
-	case n.id.member == 0:
+	case n.identity.member == 0:
 		return VoteNewDisk
 	case n.forgotten():
 		return VoteForgotten
-	case n.acc.damage.any():
+	case n.acceptor.damage.any():
 		return VoteDamaged
 	default:
 		return VoteCounts
@@ -54,7 +54,7 @@ func (n *Node) Vote() Vote {
 // Voters returns the seats of the voters; none until the cluster is founded.
 func (n *Node) Voters() (seats []Seat) {
 	for seat := range Seat(len(n.cfg.Seats)) {
-		if n.id.voters.Has(seat) {
+		if n.identity.voters.Has(seat) {
 			seats = append(seats, seat)
 		}
 	}
@@ -66,10 +66,10 @@ func (n *Node) votes() bool { return n.Vote() == VoteCounts }
 
 // VoteOf says what this node knows of another one's vote.
 func (n *Node) VoteOf(seat Seat) Vote {
-	switch h := n.lrn.peers[seat].vote; {
+	switch h := n.learner.peers[seat].vote; {
 	case seat == n.cfg.Self:
 		return n.Vote()
-	case !n.id.voters.Has(seat):
+	case !n.identity.voters.Has(seat):
 		return VoteNone
 	case h.vote.Lost() && n.now >= h.until:
 		return VoteUnheard
@@ -80,12 +80,12 @@ func (n *Node) VoteOf(seat Seat) Vote {
 
 // noteVote takes in what a message shows of its sender's vote.
 func (n *Node) noteVote(env *Envelope) {
-	if !n.knowsUs(env) {
+	if !n.knowsThisDisk(env) {
 		return
 	}
 	if n.fromVoter(env) {
-		n.lrn.peers[env.From].voterHeardAt = n.now
-		if env.Epoch != n.mem.Epoch { // it may speak of another member id
+		n.learner.peers[env.From].voterHeardAt = n.now
+		if env.Epoch != n.members.Epoch { // it may speak of another member id
 			return
 		}
 	}
@@ -102,7 +102,7 @@ func (n *Node) noteVote(env *Envelope) {
 		vote = VoteNewDisk
 	}
 	if vote != VoteUnheard {
-		n.lrn.peers[env.From].vote = heardVote{vote, n.now.Add(2 * n.cfg.LeasePeriod)}
+		n.learner.peers[env.From].vote = heardVote{vote, n.now.Add(2 * n.cfg.LeasePeriod)}
 	}
 }
 
@@ -122,7 +122,7 @@ func (r Refusal) vote() Vote {
 
 // tellVote says to a peer that this node has no vote, or has it again: a refusal of nothing.
 func (n *Node) tellVote(to Seat) {
-	if n.id.member != 0 { // else its incarnation says it
-		n.send(to, &Nack{Reason: max(RefusedPromised, n.refusal(n.nextBallot())), Promised: n.acc.promised, Commit: n.lrn.commit})
+	if n.identity.member != 0 { // else its incarnation says it
+		n.send(to, &Nack{Reason: max(RefusedPromised, n.refusal(n.nextBallot())), Promised: n.acceptor.promised, Commit: n.learner.commit})
 	}
 }

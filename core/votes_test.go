@@ -26,7 +26,7 @@ func TestCandidate_OneVoterPromisesOnce(t *testing.T) {
 		s.hear(1, &Promise{B: b, From: 1})
 		require.Equal(t, RoleCandidate, s.n.Role(), "its own promise isn't durable, and n1's is one")
 	}
-	s.step(Durable{Through: s.n.log.position - 1})
+	s.step(Durable{Through: s.n.log.lastPosition - 1})
 	require.Equal(t, RoleCandidate, s.n.Role())
 	s.synced()
 	require.Equal(t, RoleMaster, s.n.Role())
@@ -83,7 +83,7 @@ func TestMaster_AVoteOfAnEarlierBallotDoesNotCount(t *testing.T) {
 	s.hear(1, &Chosen{B: old, Commit: 9})
 	s.hear(1, &HeartbeatReply{B: old, Round: 1, Granted: true, Promised: old, Commit: 9})
 	require.Equal(t, RoleMaster, s.n.Role(), "what a peer told of an earlier ballot was heard then")
-	require.Zero(t, s.n.lse.end)
+	require.Zero(t, s.n.lease.end)
 	s.hear(1, &Accepted{B: now, Through: 1})
 	require.Equal(t, Instance(1), s.n.Commit())
 }
@@ -95,7 +95,7 @@ func TestMaster_ItsOwnVoteCountsForWhatIsDurableOnly(t *testing.T) {
 	s.synced()
 	require.Equal(t, Instance(1), s.n.Commit())
 	s.step(Propose{Ticket: 1, Value: val("a")})
-	first := s.n.log.position
+	first := s.n.log.lastPosition
 	s.step(Propose{Ticket: 2, Value: val("b")})
 	s.hear(1, &Accepted{B: b, Through: 3, Commit: 1})
 	require.Equal(t, Instance(1), s.n.Commit())
@@ -110,7 +110,7 @@ func TestAccept_WhatIsParkedIsForgottenWithItsBallot(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &Accept{B: b1, First: 1, From: 2, Values: []Value{val("2 in b1")}})
 	s.hear(2, &Accept{B: b2, First: 1, From: 1, Values: []Value{val("1 in b2")}})
-	require.Equal(t, []Entry{{1, b2, val("1 in b2")}}, s.n.acc.suffix(1))
+	require.Equal(t, []Entry{{1, b2, val("1 in b2")}}, s.n.acceptor.suffix(1))
 	require.Equal(t, &Accepted{B: b2, Through: 1}, sent[*Accepted](s.eff.SendAfterSync))
 }
 
