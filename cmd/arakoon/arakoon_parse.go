@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// arakoonCall is what Arakoon's own arguments ask for.
-type arakoonCall struct {
+// arakoonInvocation is what Arakoon's own arguments ask for.
+type arakoonInvocation struct {
 	action     string // name of the option; "" if none
 	args       []string
 	config     string
@@ -26,8 +26,8 @@ const defaultConfig = "cfg/arakoon.ini"
 
 // parseArakoon processes Arakoon's own arguments from left to right: the last
 // action counts, the arguments of an option follow it directly.
-func parseArakoon(args []string) (*arakoonCall, error) {
-	call := &arakoonCall{config: defaultConfig, maxResults: 100}
+func parseArakoon(args []string) (*arakoonInvocation, error) {
+	call := &arakoonInvocation{config: defaultConfig, maxResults: 100}
 	for len(args) > 0 {
 		name := args[0]
 		args = args[1:]
@@ -47,7 +47,7 @@ func parseArakoon(args []string) (*arakoonCall, error) {
 		}
 		given := args[:len(o.args)]
 		args = args[len(o.args):]
-		if err := call.take(o, given); err != nil {
+		if err := call.applyOption(o, given); err != nil {
 			return nil, err
 		}
 	}
@@ -61,8 +61,8 @@ func reason(missing string) string {
 	return notHere + ": " + missing
 }
 
-// take applies one option.
-func (c *arakoonCall) take(o *arakoonOption, args []string) error {
+// applyOption applies one option.
+func (c *arakoonInvocation) applyOption(o *arakoonOption, args []string) error {
 	for i, kind := range o.args {
 		if _, err := strconv.Atoi(args[i]); kind == argInt && err != nil {
 			return &usageError{fmt.Sprintf("wrong argument '%s'; option '%s' expects an integer.", args[i], o.name)}

@@ -14,18 +14,18 @@ const exitCollapse = 255
 
 // runArakoonRemote does one of Arakoon's actions on the files of one node. They
 // print nothing if they succeed.
-func (a *app) runArakoonRemote(call *arakoonCall) int {
+func (a *app) runArakoonRemote(call *arakoonInvocation) int {
 	ctx, stop := interruptible()
 	defer stop()
 	err := a.remoteAction(ctx, call)
 	if err != nil && call.action == "--collapse-remote" {
-		fmt.Fprintf(a.err, "collapse failed: %v\n", err)
+		fmt.Fprintf(a.stderr, "collapse failed: %v\n", err)
 		return exitCollapse
 	}
 	return a.arakoonEnd(err)
 }
 
-func (a *app) remoteAction(ctx context.Context, call *arakoonCall) error {
+func (a *app) remoteAction(ctx context.Context, call *arakoonInvocation) error {
 	args := call.args
 	port, err := strconv.Atoi(args[2])
 	if err != nil {

@@ -26,20 +26,20 @@ const (
 func (a *app) runArakoon(args []string) int {
 	call, err := parseArakoon(args)
 	if err != nil {
-		fmt.Fprintf(a.err, "arakoon: %v\n", err)
-		printArakoonUsage(a.err)
+		fmt.Fprintf(a.stderr, "arakoon: %v\n", err)
+		printArakoonUsage(a.stderr)
 		return exitUsage
 	}
 	switch call.action {
 	case "":
-		fmt.Fprintln(a.out, "Usage: arakoon VERB (arakoon help lists the verbs)")
-		fmt.Fprintln(a.out, "   or: arakoon --<action> ... in Arakoon's own form (arakoon -help lists them)")
+		fmt.Fprintln(a.stdout, "Usage: arakoon VERB (arakoon help lists the verbs)")
+		fmt.Fprintln(a.stdout, "   or: arakoon --<action> ... in Arakoon's own form (arakoon -help lists them)")
 		return exitOK
 	case "-help":
-		printArakoonUsage(a.out)
+		printArakoonUsage(a.stdout)
 		return exitOK
 	case "--version":
-		fmt.Fprint(a.out, versionText())
+		fmt.Fprint(a.stdout, versionText())
 		return exitOK
 	case "--node":
 		err := a.runNode(&nodeOptions{config: call.config, name: call.args[0]})
@@ -54,10 +54,10 @@ func (a *app) runArakoon(args []string) int {
 }
 
 // runArakoonClient does a client action. Output comes all at once or not at all.
-func (a *app) runArakoonClient(call *arakoonCall) int {
+func (a *app) runArakoonClient(call *arakoonInvocation) int {
 	ctx, stop := interruptible()
 	defer stop()
-	out := bufio.NewWriter(a.out)
+	out := bufio.NewWriter(a.stdout)
 	err := a.arakoonAction(ctx, call, out)
 	if err == nil {
 		err = out.Flush()
@@ -70,14 +70,14 @@ func (a *app) arakoonEnd(err error) int {
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintf(a.err, "Fatal error: exception %s\n", inWords(err))
+	fmt.Fprintf(a.stderr, "Fatal error: exception %s\n", errorText(err))
 	if next := nextStep(err); next != "" {
-		fmt.Fprintln(a.err, "  next: "+next)
+		fmt.Fprintln(a.stderr, "  next: "+next)
 	}
 	return exitUsage // OCaml's code for an uncaught exception
 }
 
-func (a *app) arakoonAction(ctx context.Context, call *arakoonCall, out io.Writer) error {
+func (a *app) arakoonAction(ctx context.Context, call *arakoonInvocation, out io.Writer) error {
 	cfg, node, err := call.cluster()
 	if err != nil {
 		return err
@@ -93,13 +93,13 @@ func (a *app) arakoonAction(ctx context.Context, call *arakoonCall, out io.Write
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	run := &arakoonRun{call: call, c: c, node: node, in: a.in, out: out}
+	run := &arakoonRun{invocation: call, c: c, node: node, stdin: a.stdin, stdout: out}
 	return run.do(ctx)
 }
 
 // cluster is whom the action talks to: the cluster of the configuration, or the
 // one node that the arguments name by address.
-func (c *arakoonCall) cluster() (cfg *ini.Config, node string, err error) {
+func (c *arakoonInvocation) cluster() (cfg *ini.Config, node string, err error) {
 	switch c.action {
 	case "--ping", "--drop-master":
 		// Arakoon's order of arguments: cluster_id ip port.
@@ -113,20 +113,20 @@ func (c *arakoonCall) cluster() (cfg *ini.Config, node string, err error) {
 
 // arakoonRun is one client action.
 type arakoonRun struct {
-	call *arakoonCall
-	c    *client.Client
-	node string
-	in   io.Reader
-	out  io.Writer
+	invocation *arakoonInvocation
+	c          *client.Client
+	node       string
+	stdin      io.Reader
+	stdout     io.Writer
 }
 
 func (r *arakoonRun) do(ctx context.Context) error {
-	args := r.call.args
-	switch r.call.action {
+	args := r.invocation.args
+	switch r.invocation.action {
 	case "--set":
 		return r.c.Set(ctx, args[0], []byte(args[1]))
 	case "--set-raw":
-		value, err := readValue(r.in)
+		value, err := readValue(r.stdin)
 		if err != nil {
 			return err
 		}
@@ -145,19 +145,19 @@ func (r *arakoonRun) do(ctx context.Context) error {
 	case "--nop":
 		return r.c.Nop(ctx)
 	case "--prefix":
-		keys, err := r.c.PrefixKeys(ctx, args[0], int32(r.call.maxResults))
+		keys, err := r.c.PrefixKeys(ctx, args[0], int32(r.invocation.maxResults))
 		return r.print(err, quotedLines(keys))
 	case "--range-entries", "--rev-range-entries":
 		return r.rangeEntries(ctx)
 	case "--user-function":
 		return r.userFunction(ctx)
 	}
-	return r.about(ctx)
+	return r.doClusterAction(ctx)
 }
 
-// about does the actions that ask for the state of the cluster.
-func (r *arakoonRun) about(ctx context.Context) error {
-	switch r.call.action {
+// doClusterAction does the actions that ask for the state of the cluster.
+func (r *arakoonRun) doClusterAction(ctx context.Context) error {
+	switch r.invocation.action {
 	case "--n-values":
 		n, err := r.c.KeyCount(ctx)
 		return r.print(err, fmt.Sprintln(n))
@@ -174,10 +174,10 @@ func (r *arakoonRun) about(ctx context.Context) error {
 		s, err := r.c.Statistics(ctx, "")
 		return r.print(err, statisticsText(s))
 	case "--node-state":
-		state, err := r.c.CurrentState(ctx, r.call.args[0])
+		state, err := r.c.CurrentState(ctx, r.invocation.args[0])
 		return r.print(err, state+"\n")
 	case "--node-version":
-		v, err := r.c.Version(ctx, r.call.args[0])
+		v, err := r.c.Version(ctx, r.invocation.args[0])
 		return r.print(err, v.String()+"\n"+strings.TrimSuffix(v.Info, "\n")+"\n")
 	case "--ping":
 		start := time.Now()
@@ -186,7 +186,7 @@ func (r *arakoonRun) about(ctx context.Context) error {
 	case "--drop-master":
 		return r.c.DropMaster(ctx, r.node)
 	}
-	panic("arakoon: an action without a meaning: " + r.call.action)
+	panic("arakoon: an action without a meaning: " + r.invocation.action)
 }
 
 // print writes the answer unless there is none.
@@ -194,7 +194,7 @@ func (r *arakoonRun) print(err error, text string) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(r.out, text)
+	_, err = io.WriteString(r.stdout, text)
 	return err
 }
 
@@ -210,17 +210,17 @@ func quotedLines(keys []string) string {
 // -left is the high end of the reverse.
 func (r *arakoonRun) rangeEntries(ctx context.Context) error {
 	left, right := client.Open(), client.Open()
-	if r.call.hasLeft {
-		left = client.Including(r.call.left)
+	if r.invocation.hasLeft {
+		left = client.Including(r.invocation.left)
 	}
-	if r.call.hasRight {
-		right = client.Excluding(r.call.right)
+	if r.invocation.hasRight {
+		right = client.Excluding(r.invocation.right)
 	}
 	get := r.c.RangeEntries
-	if r.call.action == "--rev-range-entries" {
+	if r.invocation.action == "--rev-range-entries" {
 		get = r.c.RevRangeEntries
 	}
-	entries, err := get(ctx, left, right, int32(r.call.maxResults))
+	entries, err := get(ctx, left, right, int32(r.invocation.maxResults))
 	var b strings.Builder
 	for _, e := range entries {
 		fmt.Fprintf(&b, "%s %s\n", command.Quote(e.Key), command.Quote(string(e.Value)))
@@ -231,10 +231,10 @@ func (r *arakoonRun) rangeEntries(ctx context.Context) error {
 
 func (r *arakoonRun) userFunction(ctx context.Context) error {
 	arg := client.None
-	if r.call.hasValue {
-		arg = client.Some([]byte(r.call.value))
+	if r.invocation.hasValue {
+		arg = client.Some([]byte(r.invocation.value))
 	}
-	result, err := r.c.UserFunction(ctx, r.call.args[0], arg)
+	result, err := r.c.UserFunction(ctx, r.invocation.args[0], arg)
 	text := "res = None\n"
 	if result.Some {
 		text = fmt.Sprintf("res = Some (%s)\n", command.Quote(string(result.Bytes)))

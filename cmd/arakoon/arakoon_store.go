@@ -12,19 +12,19 @@ import (
 
 // runArakoonStore does one of Arakoon's actions on the file of a store: 0, or 1 if
 // something is wrong with it.
-func (a *app) runArakoonStore(call *arakoonCall) int {
+func (a *app) runArakoonStore(call *arakoonInvocation) int {
 	f, err := a.openStore(call.args, "")
 	if err == nil {
 		defer f.Close()
 		if call.action == "--verify-db" {
-			err = verifyStore(a.err, f)
+			err = verifyStore(a.stderr, f)
 		} else {
-			w := bufio.NewWriter(a.out)
-			err = errors.Join(dumpAsArakoon(w, a.err, f, call.dumpValues), w.Flush())
+			w := bufio.NewWriter(a.stdout)
+			err = errors.Join(dumpAsArakoon(w, a.stderr, f, call.dumpValues), w.Flush())
 		}
 	}
 	if err != nil {
-		fmt.Fprintf(a.err, "problem:%v\n", err)
+		fmt.Fprintf(a.stderr, "problem:%v\n", err)
 		return exitFailure
 	}
 	return exitOK

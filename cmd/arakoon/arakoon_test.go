@@ -34,12 +34,12 @@ func TestArakoonOptionsAreWhole(t *testing.T) {
 func TestParseArakoonGoesFromLeftToRight(t *testing.T) {
 	call, err := parseArakoon(strings.Fields("-config a --set k v -config b --get x -max_results 7 -left l -right r -value v -start"))
 	require.NoError(t, err)
-	require.Equal(t, &arakoonCall{action: "--get", args: []string{"x"}, config: "b", left: "l", right: "r",
+	require.Equal(t, &arakoonInvocation{action: "--get", args: []string{"x"}, config: "b", left: "l", right: "r",
 		hasLeft: true, hasRight: true, maxResults: 7, value: "v", hasValue: true}, call)
 
 	call, err = parseArakoon(nil)
 	require.NoError(t, err)
-	require.Equal(t, &arakoonCall{config: "cfg/arakoon.ini", maxResults: 100}, call)
+	require.Equal(t, &arakoonInvocation{config: "cfg/arakoon.ini", maxResults: 100}, call)
 
 	// An argument may look like an option.
 	call, err = parseArakoon([]string{"--set", "--get", "-config"})
@@ -47,7 +47,7 @@ func TestParseArakoonGoesFromLeftToRight(t *testing.T) {
 	require.Equal(t, []string{"--get", "-config"}, call.args)
 }
 
-func TestWhoseArgumentsTheyAre(t *testing.T) {
+func TestArakoonFormIsToldByTheFirstArgument(t *testing.T) {
 	for _, args := range []string{"--node n", "-config f --get k", "-start", "--version", "-help", "--dump-tlog f"} {
 		require.True(t, isArakoonForm(strings.Fields(args)), args)
 	}
@@ -88,7 +88,7 @@ func TestShowKeepsALineALine(t *testing.T) {
 }
 
 func TestEveryVerbExplainsItself(t *testing.T) {
-	a := &app{in: strings.NewReader(""), out: &bytes.Buffer{}, err: &bytes.Buffer{}}
+	a := &app{stdin: strings.NewReader(""), stdout: &bytes.Buffer{}, stderr: &bytes.Buffer{}}
 	for _, c := range a.root().Commands() {
 		require.NotEmpty(t, c.Short, c.Name())
 		require.NotEmpty(t, c.Long, c.Name())

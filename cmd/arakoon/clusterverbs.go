@@ -43,7 +43,7 @@ the exit code is 5.`,
 				if a.isJSON() {
 					return a.json(object{"master": name})
 				}
-				_, err = fmt.Fprintln(a.out, name)
+				_, err = fmt.Fprintln(a.stdout, name)
 				return err
 			})
 		},
@@ -121,7 +121,7 @@ func (a *app) printPings(nodes []string, pongs []pong) error {
 		o := object{"node": nodes[i], "ok": p.err == nil}
 		if p.err != nil {
 			failed = errors.Join(failed, p.err)
-			o["error"] = inWords(p.err)
+			o["error"] = errorText(p.err)
 		} else {
 			o["took_seconds"], o["version"] = p.took.Seconds(), p.version
 			if err := t.row(nodes[i], p.took.Round(time.Microsecond).String(), p.version); err != nil {
@@ -163,10 +163,10 @@ long: more than 100,000 keys, or 64 MiB. Without a serving master the exit code 
 // nodeStatus is what one node says.
 type nodeStatus struct {
 	page realnet.StatusPage
-	// full: the page came from the admin listener; else only Name, Role, Master
+	// fromAdminPort: the page came from the admin listener; else only Name, Role, Master
 	// and Applied are known.
-	full bool
-	err  error
+	fromAdminPort bool
+	err           error
 }
 
 // nodeStatuses asks nodes, all at once. Brief answers have no digests.
@@ -236,8 +236,8 @@ func (a *app) printStatus(all []nodeStatus) error {
 			err = nil
 		}
 		if s.err != nil {
-			list = append(list, object{"name": p.Name, "error": inWords(s.err)})
-			if err := t.row(p.Name, "-", "-", "-", "-", "-", "-", "-", "-", inWords(s.err)); err != nil {
+			list = append(list, object{"name": p.Name, "error": errorText(s.err)})
+			if err := t.row(p.Name, "-", "-", "-", "-", "-", "-", "-", "-", errorText(s.err)); err != nil {
 				return err
 			}
 			continue
@@ -258,7 +258,7 @@ func (a *app) printStatus(all []nodeStatus) error {
 func (a *app) printIncarnation(all []nodeStatus) error {
 	nodes := map[string][]string{}
 	for _, s := range all {
-		if p := &s.page; s.full && p.Cluster != "" && p.Cluster != (core.Incarnation{}).String() {
+		if p := &s.page; s.fromAdminPort && p.Cluster != "" && p.Cluster != (core.Incarnation{}).String() {
 			nodes[p.Cluster] = append(nodes[p.Cluster], p.Name)
 		}
 	}
@@ -268,7 +268,7 @@ func (a *app) printIncarnation(all []nodeStatus) error {
 	}
 	for _, incarnation := range slices.Sorted(maps.Keys(nodes)) {
 		args := []any{incarnation, strings.Join(nodes[incarnation], ", ")}
-		if _, err := fmt.Fprintf(a.out, format, args[:min(len(nodes), 2)]...); err != nil {
+		if _, err := fmt.Fprintf(a.stdout, format, args[:min(len(nodes), 2)]...); err != nil {
 			return err
 		}
 	}
@@ -277,7 +277,7 @@ func (a *app) printIncarnation(all []nodeStatus) error {
 
 func statusObject(s *nodeStatus) object {
 	p := &s.page
-	if s.full {
+	if s.fromAdminPort {
 		return object{"name": p.Name, "status": p}
 	}
 	return object{"name": p.Name, "role": p.Role, "master": p.Master, "serving": p.Serving, "applied": p.Applied}
@@ -289,7 +289,7 @@ func statusCells(s *nodeStatus) []string {
 	if master == "" {
 		master = "-"
 	}
-	if !s.full {
+	if !s.fromAdminPort {
 		return []string{p.Name, p.Role, master, "-", strconv.FormatUint(p.Applied, 10), "-", "-", "-", "-", ""}
 	}
 	at, keys := "-", "-"

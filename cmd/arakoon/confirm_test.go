@@ -15,7 +15,7 @@ func TestConfirm_WantsTheNameOrYes(t *testing.T) {
 		ok    bool
 	}{{false, "west\n", true}, {false, " west", true}, {false, "yes\n", false}, {false, "", false}, {true, "", true}} {
 		var asked bytes.Buffer
-		a := &app{in: strings.NewReader(c.typed), err: &asked}
+		a := &app{stdin: strings.NewReader(c.typed), stderr: &asked}
 		err := a.confirm(c.yes, "west", "Everything will change.")
 		require.Equal(t, c.ok, err == nil, "%q: %v", c.typed, err)
 		require.Equal(t, !c.yes, strings.Contains(asked.String(), "Everything will change.\nType west to go on: "))

@@ -7,10 +7,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// looseStderr lets a process that crashes end even if nobody takes what it has to say: the
+// unblockCrashOutput lets a process that crashes end even if nobody takes what it has to say: the
 // runtime writes that to descriptor 2 itself, and would wait. It returns standard error for
 // everybody else.
-func looseStderr(w io.Writer) io.Writer {
+func unblockCrashOutput(w io.Writer) io.Writer {
 	f, ok := w.(*os.File)
 	if !ok || f.Fd() != 2 {
 		return w

@@ -34,7 +34,7 @@ what went wrong.`,
   arakoon dev --once`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			a.flush = a.detach()
+			a.flush = a.spoolOutputs()
 			if once {
 				return a.tour(cmd.Context(), dir, lease)
 			}
@@ -82,7 +82,7 @@ func (a *app) dev(ctx context.Context, dir string, lease time.Duration) (err err
 		return err
 	}
 	defer func() {
-		fmt.Fprintln(a.err, "stopping the nodes")
+		fmt.Fprintln(a.stderr, "stopping the nodes")
 		err = errors.Join(err, c.Close())
 	}()
 	for _, name := range c.Names() {
@@ -90,9 +90,9 @@ func (a *app) dev(ctx context.Context, dir string, lease time.Duration) (err err
 			return err
 		}
 	}
-	fmt.Fprintf(a.err, "three nodes are starting; %s %s\n", place, c.Dir())
+	fmt.Fprintf(a.stderr, "three nodes are starting; %s %s\n", place, c.Dir())
 	start := time.Now()
-	wait, cancel := context.WithTimeout(ctx, masterPatience(c))
+	wait, cancel := context.WithTimeout(ctx, firstMasterTimeout(c))
 	defer cancel()
 	master, err := c.WaitMaster(wait)
 	if ctx.Err() != nil {
@@ -106,14 +106,14 @@ func (a *app) dev(ctx context.Context, dir string, lease time.Duration) (err err
 	return nil
 }
 
-// masterPatience is how long a first master may take: a few leases, and time to
+// firstMasterTimeout is how long a first master may take: a few leases, and time to
 // start processes on a busy machine.
-func masterPatience(c *cluster.Cluster) time.Duration {
+func firstMasterTimeout(c *cluster.Cluster) time.Duration {
 	return 6*c.Config().LeasePeriod + 15*time.Second
 }
 
 func (a *app) printUsage(c *cluster.Cluster, master string, took time.Duration) {
-	w := a.err
+	w := a.stderr
 	fmt.Fprintf(w, "%s is master after %.1f s (lease period %v)\n\n", master, took.Seconds(), c.Config().LeasePeriod)
 	for _, n := range c.Config().Nodes {
 		fmt.Fprintf(w, "  %s  clients 127.0.0.1:%d  status http://127.0.0.1:%d/  pid %d\n", n.Name, n.ClientPort, n.AdminPort, c.PID(n.Name))
@@ -151,12 +151,12 @@ func (a *app) watch(ctx context.Context, c *cluster.Cluster, master string) {
 		for _, name := range c.Names() {
 			if ended[name] != nil && !reported[name] {
 				reported[name] = true
-				fmt.Fprintf(a.err, "%v\n", ended[name])
+				fmt.Fprintf(a.stderr, "%v\n", ended[name])
 			}
 			page, err := c.Status(ctx, name)
 			if err == nil && page.Serving && name != master {
 				master = name
-				fmt.Fprintf(a.err, "%s is master now\n", master)
+				fmt.Fprintf(a.stderr, "%s is master now\n", master)
 			}
 		}
 	}

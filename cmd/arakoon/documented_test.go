@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestDocumentedCommandsAreOnes: every command line that the documents show has a verb, flags
+// TestDocumentedCommandsAreValid: every command line that the documents show has a verb, flags
 // and arguments that exist.
-func TestDocumentedCommandsAreOnes(t *testing.T) {
+func TestDocumentedCommandsAreValid(t *testing.T) {
 	pages, err := filepath.Glob("../../docs/*.md")
 	require.NoError(t, err)
 	commands := 0

@@ -53,29 +53,29 @@ func (d *dumpWriter) end(missing string) error {
 	return err
 }
 
-// errCut is a dump that ends before its last line.
-var errCut = errors.New("the dump was cut short: its last line is missing; make it anew, or, to load what there is, remove the line that begins with " + dumpBegin)
+// errTruncatedDump is a dump that ends before its last line.
+var errTruncatedDump = errors.New("the dump was cut short: its last line is missing; make it anew, or, to load what there is, remove the line that begins with " + dumpBegin)
 
 // dumpReader follows a dump from line to line.
 type dumpReader struct {
 	inside  bool   // between the first and the last line
 	entries int    // since the first line
-	doubt   string // why this may not be all; empty: it is
+	warning string // why this may not be all; empty: it is
 	damaged bool   // what it is from was damaged
 }
 
 // doubtEmpty is the doubt before the first line.
 const doubtEmpty = "it is empty; even a dump without entries has two lines"
 
-// mark takes a line that is none of an entry; false: it is an entry's.
-func (d *dumpReader) mark(a *app, line string) (bool, error) {
+// trackLine takes a line that is none of an entry; false: it is an entry's.
+func (d *dumpReader) trackLine(a *app, line string) (bool, error) {
 	if form, found := strings.CutPrefix(line, dumpBegin); found && !strings.Contains(line, "\t") {
 		if d.inside {
-			return true, errCut
+			return true, errTruncatedDump
 		}
 		d.inside, d.entries = true, 0
-		if d.doubt == doubtEmpty {
-			d.doubt = ""
+		if d.warning == doubtEmpty {
+			d.warning = ""
 		}
 		a.flags.hex, a.flags.base64 = form == " hex", form == " base64"
 		return true, nil
@@ -83,7 +83,7 @@ func (d *dumpReader) mark(a *app, line string) (bool, error) {
 	end := dumpEnd.FindStringSubmatch(line)
 	if end == nil {
 		if d.entries++; !d.inside {
-			d.doubt = "no line says that this is all of it: it is from an older version, or a part, or was cut short"
+			d.warning = "no line says that this is all of it: it is from an older version, or a part, or was cut short"
 		}
 		return false, nil
 	}
@@ -92,7 +92,7 @@ func (d *dumpReader) mark(a *app, line string) (bool, error) {
 	}
 	d.inside = false
 	if missing := strings.TrimPrefix(end[2], "; "); missing != "" {
-		d.doubt, d.damaged = missing, true
+		d.warning, d.damaged = missing, true
 	}
 	return true, nil
 }
@@ -114,7 +114,7 @@ func checkWhole(f *os.File) error {
 	}
 	lines := strings.Split(strings.TrimSuffix(string(end), "\n"), "\n")
 	if strings.Contains("\n"+string(begin), "\n"+dumpBegin) && !dumpEnd.MatchString(lines[len(lines)-1]) {
-		return errCut
+		return errTruncatedDump
 	}
 	return nil
 }

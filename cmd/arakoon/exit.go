@@ -68,8 +68,8 @@ func exitCode(err error) int {
 	return exitFailure
 }
 
-// nobodyThere is the next step where no node has answered.
-const nobodyThere = "check that the nodes run, and that the configuration has their cluster_id, addresses and client_port"
+// unreachableAdvice is the next step where no node has answered.
+const unreachableAdvice = "check that the nodes run, and that the configuration has their cluster_id, addresses and client_port"
 
 // nextStep says what to do about an error of the client; "" if it says so itself.
 func nextStep(err error) string {
@@ -80,13 +80,13 @@ func nextStep(err error) string {
 	case errors.Is(err, context.Canceled):
 		return "" // whoever interrupted it knows
 	case errors.As(err, &call) && errors.Is(err, client.ErrNoMaster) && !call.Answered():
-		return nobodyThere
+		return unreachableAdvice
 	case errors.Is(err, client.ErrNoMaster):
 		return "look with: arakoon status"
 	case errors.Is(err, client.ErrUnavailable) && errors.Is(err, context.DeadlineExceeded):
 		return "allow it more time with --timeout, or look with: arakoon status"
 	case errors.Is(err, client.ErrUnavailable):
-		return nobodyThere
+		return unreachableAdvice
 	case errors.Is(err, client.ErrStale):
 		return "wait until the node has caught up, or read without a stamp"
 	case errors.Is(err, client.ErrLimit) && strings.Contains(err.Error(), replica.ErrDiskFull.Error()):

@@ -41,21 +41,21 @@ func TestExitCodes(t *testing.T) {
 		{context.DeadlineExceeded, 6},
 		{&client.Error{Err: client.ErrLimit}, 8},
 		{&silentError{fmt.Errorf("said: %w", client.ErrNoMaster)}, 5},
-		{refused(cfg, n, fmt.Errorf("x: %w", disk.ErrLocked)), 66},
-		{refused(cfg, n, fmt.Errorf("x: %w", tlog.ErrDamaged)), 49},
-		{refused(cfg, n, fmt.Errorf("x: %w", tlog.ErrMissing)), 50},
-		{refused(cfg, n, fmt.Errorf("x: %w", tlog.ErrForeign)), 50},
-		{refused(cfg, n, fmt.Errorf("x: %w", tlog.ErrNewer)), 51},
-		{refused(cfg, n, fmt.Errorf("x: %w", &core.NewerError{})), 51},
-		{refused(cfg, n, fmt.Errorf("x: %w", replica.ErrConfiguration)), 66},
-		{refused(cfg, n, fmt.Errorf("x: %w", syscall.EADDRINUSE)), 66},
-		{refused(cfg, n, errors.New("anything")), 1},
+		{startError(cfg, n, fmt.Errorf("x: %w", disk.ErrLocked)), 66},
+		{startError(cfg, n, fmt.Errorf("x: %w", tlog.ErrDamaged)), 49},
+		{startError(cfg, n, fmt.Errorf("x: %w", tlog.ErrMissing)), 50},
+		{startError(cfg, n, fmt.Errorf("x: %w", tlog.ErrForeign)), 50},
+		{startError(cfg, n, fmt.Errorf("x: %w", tlog.ErrNewer)), 51},
+		{startError(cfg, n, fmt.Errorf("x: %w", &core.NewerError{})), 51},
+		{startError(cfg, n, fmt.Errorf("x: %w", replica.ErrConfiguration)), 66},
+		{startError(cfg, n, fmt.Errorf("x: %w", syscall.EADDRINUSE)), 66},
+		{startError(cfg, n, errors.New("anything")), 1},
 	} {
 		require.Equal(t, c.code, exitCode(c.err), "%v", c.err)
 	}
 }
 
-func TestASignalIsTheReason(t *testing.T) {
+func TestInterruptedCommandReportsTheSignal(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	require.Equal(t, exitUnavailable, interrupted(ctx, exitUnavailable))
 	cancel()
@@ -63,17 +63,17 @@ func TestASignalIsTheReason(t *testing.T) {
 	require.Equal(t, exitOK, interrupted(ctx, exitOK))
 	require.Equal(t, exitUnknown, interrupted(ctx, exitUnknown), "it may have happened")
 	err := &client.Error{Op: "SEQUENCE", Err: client.ErrNoMaster, Cause: context.Canceled}
-	require.Equal(t, "arakoon: SEQUENCE: not sent: interrupted", inWords(err), "nothing is known against the master")
+	require.Equal(t, "arakoon: SEQUENCE: not sent: interrupted", errorText(err), "nothing is known against the master")
 	require.Empty(t, nextStep(err))
 }
 
-// TestWhoseMachineAndDirectoryItIs: one file on all machines, and the wrong node started, or
+// TestStartError_NamesTheNodeThatOwnsMachineOrDirectory: one file on all machines, and the wrong node started, or
 // one directory for two.
-func TestWhoseMachineAndDirectoryItIs(t *testing.T) {
+func TestStartError_NamesTheNodeThatOwnsMachineOrDirectory(t *testing.T) {
 	cfg := &ini.Config{Nodes: []ini.Node{{Name: "far", IPs: []string{"192.0.2.7"}, Home: "h"},
 		{Name: "here", IPs: []string{"127.0.0.1"}, Home: "h"}, {Name: "beside", IPs: []string{"127.0.0.1"}, Home: "h"}}}
-	require.ErrorContains(t, refused(cfg, cfg.Node("far"), syscall.EADDRNOTAVAIL), "this machine is that of node here: start that one")
-	require.ErrorContains(t, refused(cfg, cfg.Node("here"), disk.ErrLocked), "node beside has the same directory: give each its own")
+	require.ErrorContains(t, startError(cfg, cfg.Node("far"), syscall.EADDRNOTAVAIL), "this machine is that of node here: start that one")
+	require.ErrorContains(t, startError(cfg, cfg.Node("here"), disk.ErrLocked), "node beside has the same directory: give each its own")
 	cfg.Nodes = cfg.Nodes[:2]
-	require.ErrorContains(t, refused(cfg, cfg.Node("here"), disk.ErrLocked), "this node must already be running")
+	require.ErrorContains(t, startError(cfg, cfg.Node("here"), disk.ErrLocked), "this node must already be running")
 }

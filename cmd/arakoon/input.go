@@ -14,9 +14,9 @@ import (
 // ever.
 func (a *app) input() io.Reader {
 	if a.ctx == nil {
-		return a.in
+		return a.stdin
 	}
-	return &interruptibleReader{a.ctx, a.in}
+	return &interruptibleReader{a.ctx, a.stdin}
 }
 
 type interruptibleReader struct {
@@ -49,10 +49,10 @@ func (a *app) confirm(yes bool, name, warning string) error {
 	if yes {
 		return nil
 	}
-	if f, ok := a.in.(*os.File); ok && !isTerminal(f) {
+	if f, ok := a.stdin.(*os.File); ok && !isTerminal(f) {
 		return &usageError{warning + "\nIf that is what you want, add --yes"}
 	}
-	fmt.Fprintf(a.err, "%s\nType %s to go on: ", warning, name)
+	fmt.Fprintf(a.stderr, "%s\nType %s to go on: ", warning, name)
 	line, err := bufio.NewReader(a.input()).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err

@@ -13,7 +13,7 @@ func TestInput_EndsWithASignal(t *testing.T) {
 	r, w := io.Pipe()
 	defer func() { _ = w.Close() }() // a pipe in memory
 	ctx, interrupt := context.WithCancel(context.Background())
-	a := &app{in: r, ctx: ctx}
+	a := &app{stdin: r, ctx: ctx}
 	go interrupt()
 	_, err := io.ReadAll(a.input())
 	require.ErrorIs(t, err, context.Canceled)

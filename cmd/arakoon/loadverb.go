@@ -60,7 +60,7 @@ it ends early, load the same file again: what was stored is stored once more.
 			if err := checkWhole(f); err != nil {
 				return fmt.Errorf("%s: %w; nothing is stored", args[0], err)
 			}
-			return a.load(cmd.Context(), args[0], f, a.readingOf(f))
+			return a.load(cmd.Context(), args[0], f, a.readProgress(f))
 		},
 	}
 }
@@ -73,7 +73,7 @@ func (a *app) dumpOfStore(path string) io.Reader {
 		if err == nil {
 			defer f.Close()
 			text := bufio.NewWriter(w)
-			err = errors.Join(dumpAsArakoon(text, a.err, f, true), text.Flush())
+			err = errors.Join(dumpAsArakoon(text, a.stderr, f, true), text.Flush())
 		}
 		if errors.Is(err, errIntegrity) { // the dump says so itself
 			err = nil
@@ -83,8 +83,8 @@ func (a *app) dumpOfStore(path string) io.Reader {
 	return r
 }
 
-// readingOf shows how much of a file has been read.
-func (a *app) readingOf(f *os.File) func(done int) {
+// readProgress shows how much of a file has been read.
+func (a *app) readProgress(f *os.File) func(done int) {
 	info, err := f.Stat()
 	if err != nil || info.Size() == 0 {
 		return func(int) {}
@@ -93,8 +93,8 @@ func (a *app) readingOf(f *os.File) func(done int) {
 	return func(done int) { tell(done, int(info.Size())) }
 }
 
-// notText says what to do with input that has to become a dump or a file first; nil for others.
-func notText(in *bufio.Reader) error {
+// refuseBinaryInput says what to do with input that has to become a dump or a file first; nil for others.
+func refuseBinaryInput(in *bufio.Reader) error {
 	begin, _ := in.Peek(8) // an error comes again when it is read
 	for magic, unpack := range map[string]string{"\x1f\x8b": "gunzip", "(\xb5/\xfd": "unzstd", "\xfd7zXZ": "unxz", "BZh91AY&": "bunzip2"} {
 		if bytes.HasPrefix(begin, []byte(magic)) {
@@ -118,9 +118,9 @@ func (a *app) load(ctx context.Context, name string, in io.Reader, tell func(rea
 		return err
 	}
 	defer func() { _ = c.Close() }() // every answer that counts has been read
-	l := loader{a: a, c: c, dump: dumpReader{doubt: doubtEmpty}}
+	l := loader{a: a, c: c, dump: dumpReader{warning: doubtEmpty}}
 	text := bufio.NewReader(in)
-	if err := notText(text); err != nil {
+	if err := refuseBinaryInput(text); err != nil {
 		return fmt.Errorf("%s: %w; nothing is stored", name, err)
 	}
 	lines := bufio.NewScanner(text)
@@ -130,7 +130,7 @@ func (a *app) load(ctx context.Context, name string, in io.Reader, tell func(rea
 	n := 1
 	for ; lines.Scan(); n++ {
 		read += len(lines.Bytes()) + 1
-		if err := l.take(ctx, lines.Text()); err != nil {
+		if err := l.addLine(ctx, lines.Text()); err != nil {
 			return fmt.Errorf("%s:%d: %w; %d entries are stored", name, n, err, l.stored)
 		}
 		tell(read)
@@ -143,18 +143,18 @@ func (a *app) load(ctx context.Context, name string, in io.Reader, tell func(rea
 	}
 	err = l.flush(ctx)
 	if err == nil && l.dump.inside {
-		err = errCut
+		err = errTruncatedDump
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w; %d entries are stored", name, err, l.stored)
 	}
-	if l.dump.doubt != "" {
-		fmt.Fprintf(a.err, "warning: %s: %s\n", name, l.dump.doubt)
+	if l.dump.warning != "" {
+		fmt.Fprintf(a.stderr, "warning: %s: %s\n", name, l.dump.warning)
 	}
 	if a.isJSON() {
 		err = a.json(object{"stored": l.stored})
 	} else {
-		_, err = fmt.Fprintln(a.out, l.stored)
+		_, err = fmt.Fprintln(a.stdout, l.stored)
 	}
 	if err == nil && l.dump.damaged {
 		err = &silentError{errIntegrity}
@@ -185,22 +185,22 @@ type loader struct {
 // dumpHead is what --dump-store prints before the entries.
 var dumpHead = regexp.MustCompile(`^(i|master|routing|interval|cluster_id) ?:[^\t]*$`)
 
-func (l *loader) take(ctx context.Context, line string) error {
+func (l *loader) addLine(ctx context.Context, line string) error {
 	if l.stored+l.entries == 0 && dumpHead.MatchString(line) {
 		return nil
 	}
-	if mark, err := l.dump.mark(l.a, line); mark {
+	if mark, err := l.dump.trackLine(l.a, line); mark {
 		return err
 	}
 	k, v, found := strings.Cut(line, "\t")
 	if !found {
 		return &usageError{"no tab between key and value; write the entries with --output plain"}
 	}
-	key, err := l.a.word(k)
+	key, err := l.a.parseWord(k)
 	if err != nil {
 		return err
 	}
-	value, err := l.a.word(v)
+	value, err := l.a.parseWord(v)
 	if err != nil {
 		return err
 	}
@@ -238,8 +238,8 @@ func (l *loader) flush(ctx context.Context) error {
 	return nil
 }
 
-// word reads a key or value as show and Arakoon's --dump-store write it.
-func (a *app) word(s string) ([]byte, error) {
+// parseWord reads a key or value as show and Arakoon's --dump-store write it.
+func (a *app) parseWord(s string) ([]byte, error) {
 	if a.flags.hex || a.flags.base64 || !strings.HasPrefix(s, `"`) {
 		return a.argument(s)
 	}

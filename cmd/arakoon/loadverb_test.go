@@ -13,7 +13,7 @@ import (
 
 // Limit: line of a file for `arakoon load`
 func TestLoad_KeepsNoEndlessLine(t *testing.T) {
-	a := &app{out: io.Discard, err: io.Discard, flags: flags{cluster: "c", endpoints: []string{"n0=127.0.0.1:1"}, timeout: time.Second}}
+	a := &app{stdout: io.Discard, stderr: io.Discard, flags: flags{cluster: "c", endpoints: []string{"n0=127.0.0.1:1"}, timeout: time.Second}}
 	endless := io.MultiReader(strings.NewReader("a\t1\n"), forever('x'))
 	err := a.load(t.Context(), "f", endless, func(int) {})
 	require.ErrorContains(t, err, "f:2: the line is longer than 64.0 MiB, so it is no entry; 0 entries are stored")
@@ -21,7 +21,7 @@ func TestLoad_KeepsNoEndlessLine(t *testing.T) {
 
 // TestInputsWithoutAnEnd: what is piped in may never end, and is refused all the same.
 func TestInputsWithoutAnEnd(t *testing.T) {
-	a := &app{in: forever('x')}
+	a := &app{stdin: forever('x')}
 	value, err := a.value("-")
 	require.NoError(t, err)
 	require.False(t, command.DefaultLimits().Check(command.Set{Value: value}) == nil, "it is too long to be stored")

@@ -71,7 +71,7 @@ func (a *app) printLocality(answers []nodeStatus) error {
 			errs = append(errs, err)
 			continue
 		}
-		if !answers[i].full {
+		if !answers[i].fromAdminPort {
 			errs = append(errs, fmt.Errorf("node %s: its admin port can't be reached from here", p.Name))
 			continue
 		}
@@ -135,7 +135,7 @@ put on the record: in the log, in the nodes' own logs and in their status.`
 		defer cancel()
 		q := url.Values{"datacentre": {dc}, "waived": {strconv.FormatBool(waive)}}
 		_, err = order(ctx, cfg, "/locality?"+q.Encode())
-		return a.done(err)
+		return a.printOutcome(err)
 	}
 	return c
 }

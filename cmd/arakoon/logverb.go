@@ -94,7 +94,7 @@ func (a *app) configuredNode(name string) (*ini.Node, error) {
 }
 
 func (a *app) dumpLog(d *offline.Disk) error {
-	w := bufio.NewWriter(a.out)
+	w := bufio.NewWriter(a.stdout)
 	return errors.Join(tlog.Dump(w, d, "."), w.Flush())
 }
 
@@ -169,8 +169,8 @@ func segmentObject(s *tlog.SegmentInfo) object {
 
 func (a *app) verifyLog(d *offline.Disk) error {
 	var progress io.Writer = io.Discard
-	if isTerminal(a.err) {
-		progress = a.err
+	if isTerminal(a.stderr) {
+		progress = a.stderr
 	}
 	r, err := tlog.Verify(progress, d, ".")
 	if err != nil {
@@ -187,7 +187,7 @@ func (a *app) verifyLog(d *offline.Disk) error {
 		return errors.Join(a.json(object{"intact": failed == nil, "segments": r.Segments, "batches": r.Batches, "entries": r.Entries,
 			"read_bytes": r.Bytes, "damage": orEmpty(r.Damage), "notes": orEmpty(r.Notes)}), failed)
 	}
-	w := bufio.NewWriter(a.out)
+	w := bufio.NewWriter(a.stdout)
 	for _, d := range r.Damage {
 		fmt.Fprintln(w, "DAMAGED "+d)
 	}

@@ -19,19 +19,19 @@ func main() {
 
 // app is one run of the command.
 type app struct {
-	in       io.Reader
-	out, err io.Writer
-	flags    flags
-	flush    func() // writes what waits to out and err; see detach
-	// ran is set when a verb's own code has begun: errors before that are about
+	stdin          io.Reader
+	stdout, stderr io.Writer
+	flags          flags
+	flush          func() // writes what waits to out and err; see detach
+	// verbStarted is set when a verb's own code has begun: errors before that are about
 	// the arguments.
-	ran bool
-	ctx context.Context // a signal ends it; nil: signals end the process
+	verbStarted bool
+	ctx         context.Context // a signal ends it; nil: signals end the process
 }
 
 // run is main without the process.
 func run(args []string, in io.Reader, out, errw io.Writer) int {
-	a := &app{in: in, out: out, err: errw, flush: func() {}}
+	a := &app{stdin: in, stdout: out, stderr: errw, flush: func() {}}
 	defer func() { a.flush() }()
 	if isArakoonForm(args) {
 		return a.runArakoon(args)
@@ -42,7 +42,7 @@ func run(args []string, in io.Reader, out, errw io.Writer) int {
 	root := a.root()
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
-	if err != nil && !a.ran {
+	if err != nil && !a.verbStarted {
 		text := err.Error()
 		if strings.HasPrefix(text, "unknown shorthand flag") {
 			text += "; a key or value that begins with - goes behind --"
@@ -78,17 +78,17 @@ func (a *app) explain(err error) {
 	if err == nil || errors.As(err, &silent) {
 		return
 	}
-	fmt.Fprintf(a.err, "arakoon: %s\n", strings.TrimPrefix(inWords(err), "arakoon: "))
+	fmt.Fprintf(a.stderr, "arakoon: %s\n", strings.TrimPrefix(errorText(err), "arakoon: "))
 	var usage *usageError
 	if errors.As(err, &usage) {
-		fmt.Fprintln(a.err, "  next: arakoon help, or arakoon help VERB")
+		fmt.Fprintln(a.stderr, "  next: arakoon help, or arakoon help VERB")
 	} else if next := nextStep(err); next != "" {
-		fmt.Fprintln(a.err, "  next: "+next)
+		fmt.Fprintln(a.stderr, "  next: "+next)
 	}
 }
 
-// inWords is the text of an error, without those of Go's contexts.
-func inWords(err error) string {
+// errorText is the text of an error, without those of Go's contexts.
+func errorText(err error) string {
 	return strings.NewReplacer(context.DeadlineExceeded.Error(), "no answer in time", context.Canceled.Error(), "interrupted").Replace(err.Error())
 }
 
@@ -102,13 +102,13 @@ func (e *silentError) Unwrap() error { return e.err }
 // warn prints what a configuration file says without effect.
 func (a *app) warn(warnings []ini.Warning) {
 	for _, w := range warnings {
-		fmt.Fprintln(a.err, "warning: "+w.String())
+		fmt.Fprintln(a.stderr, "warning: "+w.String())
 	}
 }
 
 // advise prints what is left to do.
 func (a *app) advise(warnings []string) {
 	for _, w := range warnings {
-		fmt.Fprintln(a.err, "warning: "+w)
+		fmt.Fprintln(a.stderr, "warning: "+w)
 	}
 }

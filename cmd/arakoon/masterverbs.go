@@ -36,7 +36,7 @@ func (a *app) dropMaster(ctx context.Context, args []string) error {
 		if len(args) > 0 {
 			node = args[0]
 		}
-		return a.done(c.DropMaster(ctx, node))
+		return a.printOutcome(c.DropMaster(ctx, node))
 	})
 }
 
@@ -57,9 +57,9 @@ nothing changes and the reason is told. It goes through the admin port of the ma
 			defer cancel()
 			from, err := order(ctx, cfg, "/handover?"+url.Values{"to": {n.Name}}.Encode())
 			if err != nil || a.isJSON() {
-				return a.done(err)
+				return a.printOutcome(err)
 			}
-			_, err = fmt.Fprintf(a.out, "%s handed over to %s\n", from, n.Name)
+			_, err = fmt.Fprintf(a.stdout, "%s handed over to %s\n", from, n.Name)
 			return err
 		},
 	}

@@ -57,7 +57,7 @@ from --config, also its learners that are no members.`,
 			}
 			if a.flags.output == outputINI {
 				text, err := members.File(file, ms)
-				_, werr := fmt.Fprint(a.out, text)
+				_, werr := fmt.Fprint(a.stdout, text)
 				return errors.Join(err, werr)
 			}
 			defer a.advise(s.Warnings())
@@ -84,7 +84,7 @@ func (a *app) printMembers(ms *client.Membership) error {
 	if ms.Master != ms.Source {
 		count += ", as far as " + ms.Source + " knows, which is not the master"
 	}
-	_, err := fmt.Fprintln(a.out, count)
+	_, err := fmt.Fprintln(a.stdout, count)
 	return err
 }
 
@@ -185,7 +185,7 @@ func (a *app) changeMembers(cmd *cobra.Command, o core.Order, names []string) er
 		ctx, cancel = context.WithTimeout(ctx, a.flags.timeout)
 		defer cancel()
 	}
-	c := &members.Changer{File: file, Patience: a.flags.timeout, Progress: a.progressLines()}
+	c := &members.Changer{File: file, MasterTimeout: a.flags.timeout, Progress: a.progressLines()}
 	if err := c.Prepare(ctx, newcomers); err != nil {
 		return err
 	}
@@ -195,7 +195,7 @@ func (a *app) changeMembers(cmd *cobra.Command, o core.Order, names []string) er
 			o.Node.Datacentre, o.Node.Witness, o.Node.Address = n.Datacentre, n.Witness, n.Address().String()
 		}
 		if err := a.changeMember(ctx, c, o); err != nil {
-			return leftOver(err, names[:i], names[i+1:])
+			return withOtherOrders(err, names[:i], names[i+1:])
 		}
 	}
 	a.advise(c.Warnings(cmd.Context()))
@@ -210,12 +210,12 @@ func (a *app) changeMember(ctx context.Context, c *members.Changer, o core.Order
 	if err := c.Do(ctx, o); err != nil || a.isJSON() {
 		return err
 	}
-	_, err := fmt.Fprintln(a.out, strings.Join(members.Outcome(&o, was, c.Members()), "\n"))
+	_, err := fmt.Fprintln(a.stdout, strings.Join(members.Outcome(&o, was, c.Members()), "\n"))
 	return err
 }
 
-// leftOver adds to the error of one of several orders what became of the others.
-func leftOver(err error, done, untouched []string) error {
+// withOtherOrders adds to the error of one of several orders what became of the others.
+func withOtherOrders(err error, done, untouched []string) error {
 	if len(done) > 0 {
 		err = fmt.Errorf("%w\n  done, and to be left out next time: %s", err, strings.Join(done, " "))
 	}
@@ -255,7 +255,7 @@ func (a *app) progressLines() func(string) {
 	return func(line string) {
 		if line != said && time.Since(at) >= time.Second {
 			said, at = line, time.Now()
-			fmt.Fprintln(a.err, "waiting: "+line)
+			fmt.Fprintln(a.stderr, "waiting: "+line)
 		}
 	}
 }

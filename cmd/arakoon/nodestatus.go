@@ -78,8 +78,8 @@ func (a *app) watchNodes(ctx context.Context, ask func() []nodeStatus) error {
 		if ctx.Err() != nil {
 			return nil // ctrl-C ends it well
 		}
-		if isTerminal(a.out) && !a.isJSON() {
-			fmt.Fprint(a.out, "\x1b[H\x1b[2J")
+		if isTerminal(a.stdout) && !a.isJSON() {
+			fmt.Fprint(a.stdout, "\x1b[H\x1b[2J")
 		}
 		var quiet *silentError
 		if err := a.printNodes(answers); err != nil && !errors.As(err, &quiet) {
@@ -105,8 +105,8 @@ func (a *app) printNodes(answers []nodeStatus) error {
 			if errors.As(n.err, &usage) {
 				failed = &silentError{n.err}
 			}
-			list = append(list, object{"name": n.page.Name, "error": inWords(n.err)})
-			if err := t.row(n.page.Name, "-", "-", "-", "-", "-", "-", inWords(n.err)); err != nil {
+			list = append(list, object{"name": n.page.Name, "error": errorText(n.err)})
+			if err := t.row(n.page.Name, "-", "-", "-", "-", "-", "-", errorText(n.err)); err != nil {
 				return err
 			}
 			continue
@@ -133,7 +133,7 @@ func nodeCells(s *nodeStatus) []string {
 		master = "-"
 	}
 	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
-	if !s.full {
+	if !s.fromAdminPort {
 		return []string{p.Name, role, master, "-", "-", number(p.Applied), "-", ""}
 	}
 	return []string{p.Name, role, master, number(p.Last), number(p.Commit), number(p.Applied), number(p.Lag), notes(p)}
@@ -179,7 +179,7 @@ func (a *app) printJobs(answers []nodeStatus) error {
 		return nil
 	}
 	if a.flags.output == outputTable {
-		fmt.Fprintln(a.out)
+		fmt.Fprintln(a.stdout)
 	}
 	t := a.table("NODE", "JOB", "DONE", "OF", "PERCENT", "PER SECOND", "LEFT")
 	for i := range answers {

@@ -100,7 +100,7 @@ func (a *app) printHealth(body []byte, err error) error {
 	if a.isJSON() {
 		err = a.json(object{"ready": ready, "report": string(body)})
 	} else {
-		_, err = a.out.Write(body)
+		_, err = a.stdout.Write(body)
 	}
 	if err == nil && !ready {
 		err = &silentError{fmt.Errorf("not ready: %w", client.ErrUnavailable)}
@@ -118,7 +118,7 @@ durable. Nodes do it by themselves; after it a restart has nothing to replay.`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withNode(cmd.Context(), args[0], func(r *remote) error {
-				return a.done(r.do(cmd.Context(), wire.OpFlushStore, wire.AppendCommand(nil, wire.OpFlushStore)))
+				return a.printOutcome(r.do(cmd.Context(), wire.OpFlushStore, wire.AppendCommand(nil, wire.OpFlushStore)))
 			})
 		},
 	}
@@ -140,7 +140,7 @@ meanwhile catches up by a snapshot instead of the log.`,
 				return &usageError{fmt.Sprintf("--leave %d: at least the file that is written stays", leave)}
 			}
 			return a.withNode(cmd.Context(), args[0], func(r *remote) error {
-				return a.done(r.collapse(cmd.Context(), leave, a.progress("step", 1)))
+				return a.printOutcome(r.collapse(cmd.Context(), leave, a.progress("step", 1)))
 			})
 		},
 	}
@@ -166,7 +166,7 @@ device, and - is standard output.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			tell := a.progress("MiB", 1<<20)
 			return a.withNode(cmd.Context(), args[0], func(r *remote) error {
-				return a.done(a.backup(cmd.Context(), r, args[1], func(done, total int64) { tell(int(done), int(total)) }))
+				return a.printOutcome(a.backup(cmd.Context(), r, args[1], func(done, total int64) { tell(int(done), int(total)) }))
 			})
 		},
 	}
@@ -184,7 +184,7 @@ func (a *app) backup(ctx context.Context, r *remote, path string, progress func(
 // progress tells how far something is, on a terminal only: done and total are
 // divided by unit.
 func (a *app) progress(what string, unit int) func(done, total int) {
-	if !isTerminal(a.err) {
+	if !isTerminal(a.stderr) {
 		return func(int, int) {}
 	}
 	return func(done, total int) {
@@ -192,6 +192,6 @@ func (a *app) progress(what string, unit int) func(done, total int) {
 		if done >= total {
 			end = "\n"
 		}
-		fmt.Fprintf(a.err, "\r%s %d of %d%s", what, done/unit, total/unit, end)
+		fmt.Fprintf(a.stderr, "\r%s %d of %d%s", what, done/unit, total/unit, end)
 	}
 }

@@ -55,7 +55,7 @@ func (a *app) json(o object) error {
 	o["api_version"] = apiVersion
 	text, err := encodeJSON(o)
 	if err == nil {
-		_, err = fmt.Fprintln(a.out, text)
+		_, err = fmt.Fprintln(a.stdout, text)
 	}
 	return err
 }
@@ -149,12 +149,12 @@ type rows struct {
 const flushEvery = 500
 
 func (a *app) table(header ...string) *rows {
-	r := &rows{w: a.out}
+	r := &rows{w: a.stdout}
 	if a.isJSON() {
 		r.w = io.Discard // the caller prints an object
 	}
 	if a.flags.output == outputTable {
-		r.tabs = tabwriter.NewWriter(a.out, 0, 0, 2, ' ', 0)
+		r.tabs = tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
 		r.w = r.tabs
 		fmt.Fprintln(r.w, strings.Join(header, "\t"))
 	}

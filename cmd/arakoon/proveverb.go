@@ -109,8 +109,8 @@ func (a *app) dumpState(ctx context.Context, path string, st *prove.State) error
 	return to.finish(err)
 }
 
-// maxMore is how many instances above the base are listed for people.
-const maxMore = 20
+// maxListedUndecided is how many instances above the base are listed for people.
+const maxListedUndecided = 20
 
 func (a *app) printProof(dc string, p *prove.Proof) error {
 	var err error
@@ -120,34 +120,34 @@ func (a *app) printProof(dc string, p *prove.Proof) error {
 	if a.isJSON() {
 		return errors.Join(a.json(proofObject(dc, p)), err)
 	}
-	w := bufio.NewWriter(a.out)
+	w := bufio.NewWriter(a.stdout)
 	where := "datacentre " + dc
 	if dc == "" {
 		where = "nodes without a datacentre"
 	}
 	fmt.Fprintf(w, "%s, updates counted by %v\n", where, p.Rule)
 	for _, s := range p.Sources {
-		if s.Problem != "" {
-			fmt.Fprintf(w, "  node %s: %s\n", s.Node, s.Problem)
+		if s.LogProblem != "" {
+			fmt.Fprintf(w, "  node %s: %s\n", s.Node, s.LogProblem)
 			continue
 		}
 		store := fmt.Sprintf("at %d", s.Checkpoint)
-		if s.Store != "" {
-			store = "unusable: " + s.Store
+		if s.StoreProblem != "" {
+			store = "unusable: " + s.StoreProblem
 		}
 		fmt.Fprintf(w, "  node %s: committed through %d, accepted through %d, store %s\n", s.Node, s.Commit, s.Last, store)
 	}
 	printState(w, "chosen through", &p.AtBase)
 	updates := 0
-	for _, m := range p.More {
+	for _, m := range p.Undecided {
 		updates += m.Updates
 	}
-	if len(p.More) == 0 {
+	if len(p.Undecided) == 0 {
 		fmt.Fprintln(w, "nothing more was accepted")
 	} else {
-		fmt.Fprintf(w, "accepted above, chosen or not: %d instances with %d updates\n", len(p.More), updates)
-		for i, m := range p.More {
-			if i == maxMore {
+		fmt.Fprintf(w, "accepted above, chosen or not: %d instances with %d updates\n", len(p.Undecided), updates)
+		for i, m := range p.Undecided {
+			if i == maxListedUndecided {
 				fmt.Fprintln(w, "  ... (-o json lists all)")
 				break
 			}
@@ -174,13 +174,13 @@ func proofObject(dc string, p *prove.Proof) object {
 	}
 	sources, more := []object{}, []object{}
 	for _, s := range p.Sources {
-		o := object{"node": s.Node, "commit": s.Commit, "accepted": s.Last, "promised": s.Promised.String(), "checkpoint": s.Checkpoint, "store_problem": s.Store}
-		if s.Problem != "" {
-			o = object{"node": s.Node, "problem": s.Problem}
+		o := object{"node": s.Node, "commit": s.Commit, "accepted": s.Last, "promised": s.Promised.String(), "checkpoint": s.Checkpoint, "store_problem": s.StoreProblem}
+		if s.LogProblem != "" {
+			o = object{"node": s.Node, "problem": s.LogProblem}
 		}
 		sources = append(sources, o)
 	}
-	for _, m := range p.More {
+	for _, m := range p.Undecided {
 		more = append(more, object{"instance": m.Instance, "ballot": m.Ballot.String(), "updates": m.Updates, "nodes": m.Nodes})
 	}
 	return object{"datacentre": dc, "quorum_rule": p.Rule.String(), "complete": p.Complete(), "doubts": orEmpty(p.Doubts), "sources": sources,

@@ -57,7 +57,7 @@ func checkDirs(n *ini.Node) error {
 		{"head_dir", n.StoreDir(), refuseHeadDir},
 	} {
 		if err := probe(d.path); err != nil {
-			return &refusal{d.code, advised(fmt.Errorf("%s of node %s: %w", d.key, n.Name, err))}
+			return &refusal{d.code, withFileAdvice(fmt.Errorf("%s of node %s: %w", d.key, n.Name, err))}
 		}
 	}
 	return nil
@@ -95,15 +95,15 @@ func rootWarning(n *ini.Node) string {
 	if err != nil || os.Geteuid() != 0 || ownerOf(info) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("home of node %s: %s: it won't be able to use the files that are made now; start the node as their owner", n.Name, belongs(n.Home))
+	return fmt.Sprintf("home of node %s: %s: it won't be able to use the files that are made now; start the node as their owner", n.Name, describeOwner(n.Home))
 }
 
 func isFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// advised adds what to do about a file, if err is about one.
-func advised(err error) error {
+// withFileAdvice adds what to do about a file, if err is about one.
+func withFileAdvice(err error) error {
 	if advice := fileAdvice(err); advice != "" {
 		return fmt.Errorf("%w; %s", err, advice)
 	}
@@ -119,9 +119,9 @@ func fileCode(n *ini.Node, path string) int {
 	return refuseHomeDir
 }
 
-// sharing names another node of the configuration that has a directory of n, and may run
+// nodeSharingDir names another node of the configuration that has a directory of n, and may run
 // beside it; "" if none has.
-func sharing(cfg *ini.Config, n *ini.Node) string {
+func nodeSharingDir(cfg *ini.Config, n *ini.Node) string {
 	own := []string{n.Home, n.TLogDir, n.TLXDir, n.StoreDir()}
 	for i := range cfg.Nodes {
 		o := &cfg.Nodes[i]
@@ -133,8 +133,8 @@ func sharing(cfg *ini.Config, n *ini.Node) string {
 	return ""
 }
 
-// ofThisMachine names the node that belongs here, by its ip; "" if none does.
-func ofThisMachine(cfg *ini.Config) string {
+// localNodeName names the node that belongs here, by its ip; "" if none does.
+func localNodeName(cfg *ini.Config) string {
 	for i := range cfg.Nodes {
 		if adminport.IsHere(&cfg.Nodes[i]) {
 			return cfg.Nodes[i].Name
@@ -143,19 +143,19 @@ func ofThisMachine(cfg *ini.Config) string {
 	return ""
 }
 
-// refused gives the error of a server that did not start its exit code.
-func refused(cfg *ini.Config, n *ini.Node, err error) error {
+// startError gives the error of a server that did not start its exit code.
+func startError(cfg *ini.Config, n *ini.Node, err error) error {
 	switch {
-	case errors.Is(err, disk.ErrLocked) && sharing(cfg, n) != "":
-		return refusef(refuseConfigured, "%w; node %s has the same directory: give each its own", err, sharing(cfg, n))
+	case errors.Is(err, disk.ErrLocked) && nodeSharingDir(cfg, n) != "":
+		return refusef(refuseConfigured, "%w; node %s has the same directory: give each its own", err, nodeSharingDir(cfg, n))
 	case errors.Is(err, disk.ErrLocked):
 		return refusef(refuseConfigured, "Could not get the required lock at %s, this node must already be running in another process: %w; stop that one first", n.TLogDir, err)
 	case errors.Is(err, replica.ErrConfiguration):
 		return &refusal{refuseConfigured, err}
 	case errors.Is(err, syscall.EADDRINUSE):
 		return refusef(refuseConfigured, "%w; the node runs already, or another process has the port", err)
-	case errors.Is(err, syscall.EADDRNOTAVAIL) && ofThisMachine(cfg) != "":
-		return refusef(refuseConfigured, "%w; by its ip this machine is that of node %s: start that one, or correct the ip", err, ofThisMachine(cfg))
+	case errors.Is(err, syscall.EADDRNOTAVAIL) && localNodeName(cfg) != "":
+		return refusef(refuseConfigured, "%w; by its ip this machine is that of node %s: start that one, or correct the ip", err, localNodeName(cfg))
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return refusef(refuseConfigured, "%w; give node %s an ip of this machine", err, n.Name)
 	case errors.As(err, new(*net.OpError)) && errors.Is(err, syscall.EACCES):
@@ -172,7 +172,7 @@ func refused(cfg *ini.Config, n *ini.Node, err error) error {
 	}
 	var file *os.PathError
 	if errors.As(err, &file) && !errors.Is(err, disk.ErrIO) {
-		return &refusal{fileCode(n, file.Path), advised(err)}
+		return &refusal{fileCode(n, file.Path), withFileAdvice(err)}
 	}
 	return err
 }

@@ -20,9 +20,9 @@ import (
 // remote is a connection to the client port of one node, for the commands that
 // look after its files. They may take long, so nothing but the context bounds them.
 type remote struct {
-	nc net.Conn
-	r  *bufio.Reader
-	at string
+	nc    net.Conn
+	r     *bufio.Reader
+	label string
 	// release stops the watch of the context.
 	release func() bool
 }
@@ -40,7 +40,7 @@ func dialRemote(ctx context.Context, cluster string, n *ini.Node, patience time.
 			errs = append(errs, err)
 			continue
 		}
-		r := &remote{nc: nc, r: bufio.NewReader(nc), at: "node " + n.Name}
+		r := &remote{nc: nc, r: bufio.NewReader(nc), label: "node " + n.Name}
 		r.release = context.AfterFunc(ctx, func() { _ = nc.Close() }) // ends reads and writes
 		if err := r.greet(cluster, patience); err != nil {
 			r.close()
@@ -79,11 +79,11 @@ func (r *remote) close() {
 // ask sends a command and reads the first answer to it.
 func (r *remote) ask(ctx context.Context, op wire.Op, request []byte) (wire.Reply, error) {
 	if _, err := r.nc.Write(request); err != nil {
-		return wire.Reply{}, r.lost(ctx, err)
+		return wire.Reply{}, r.connectionError(ctx, err)
 	}
 	reply, err := wire.ReadReply(r.r, op)
 	if err != nil {
-		return reply, r.lost(ctx, err)
+		return reply, r.connectionError(ctx, err)
 	}
 	if reply.Err != nil {
 		return reply, r.refused(reply.Err)
@@ -91,18 +91,18 @@ func (r *remote) ask(ctx context.Context, op wire.Op, request []byte) (wire.Repl
 	return reply, nil
 }
 
-// lost names the node and, if that is why, the end of the context.
-func (r *remote) lost(ctx context.Context, err error) error {
+// connectionError names the node and, if that is why, the end of the context.
+func (r *remote) connectionError(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		err = ctx.Err()
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET):
 		err = errors.New("the node closed the connection: it has stopped, or is stopping")
 	}
-	return fmt.Errorf("%s: %w", r.at, err)
+	return fmt.Errorf("%s: %w", r.label, err)
 }
 
-func (r *remote) refused(e *command.Error) error { return fmt.Errorf("%s: %w", r.at, e) }
+func (r *remote) refused(e *command.Error) error { return fmt.Errorf("%s: %w", r.label, e) }
 
 // do is ask for commands whose answer says no more than done.
 func (r *remote) do(ctx context.Context, op wire.Op, request []byte) error {
@@ -121,7 +121,7 @@ func (r *remote) collapse(ctx context.Context, keep int32, step func(done, total
 		_, failure, err := wire.ReadCollapseStep(r.r)
 		switch {
 		case err != nil:
-			return r.lost(ctx, err)
+			return r.connectionError(ctx, err)
 		case failure != nil:
 			return r.refused(failure)
 		}
@@ -152,7 +152,7 @@ func (r *remote) save(ctx context.Context, w io.Writer, size int64, progress fun
 			return err // it is w that failed
 		}
 		if err != nil {
-			return r.lost(ctx, err)
+			return r.connectionError(ctx, err)
 		}
 		progress(done, size)
 	}

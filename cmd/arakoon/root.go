@@ -74,9 +74,9 @@ arakoon -help lists them.`,
 		SilenceUsage:      true,
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return a.checkFlags(c) },
 	}
-	root.SetIn(a.in)
-	root.SetOut(a.out)
-	root.SetErr(a.err)
+	root.SetIn(a.stdin)
+	root.SetOut(a.stdout)
+	root.SetErr(a.stderr)
 	root.SetHelpTemplate(helpTemplate)
 	root.CompletionOptions.HiddenDefaultCmd = true
 	f := root.PersistentFlags()
@@ -91,16 +91,16 @@ arakoon -help lists them.`,
 	root.AddCommand(a.dataVerbs()...)
 	root.AddCommand(a.clusterVerbs()...)
 	root.AddCommand(a.clusterVerb(), a.masterVerb(), a.memberVerb(), a.nodeVerb(), a.storeVerb(), a.logVerb(), a.versionVerb())
-	parents(root)
-	a.noteRuns(root)
+	requireSubverbs(root)
+	a.trackVerbStart(root)
 	return root
 }
 
-// parents gives verbs that have others below them an error of their own: cobra
+// requireSubverbs gives verbs that have others below them an error of their own: cobra
 // would print their help and call it done.
-func parents(c *cobra.Command) {
+func requireSubverbs(c *cobra.Command) {
 	for _, sub := range c.Commands() {
-		parents(sub)
+		requireSubverbs(sub)
 	}
 	if !c.HasParent() || !c.HasSubCommands() || c.RunE != nil {
 		return
@@ -124,15 +124,15 @@ func parents(c *cobra.Command) {
 	}
 }
 
-// noteRuns sets ran when the code of any verb below c begins: by then cobra has
+// trackVerbStart sets ran when the code of any verb below c begins: by then cobra has
 // checked arguments and flags.
-func (a *app) noteRuns(c *cobra.Command) {
+func (a *app) trackVerbStart(c *cobra.Command) {
 	for _, sub := range c.Commands() {
-		a.noteRuns(sub)
+		a.trackVerbStart(sub)
 	}
 	if do := c.RunE; do != nil {
 		c.RunE = func(cmd *cobra.Command, args []string) error {
-			a.ran = true
+			a.verbStarted = true
 			return do(cmd, args)
 		}
 	}
@@ -244,7 +244,7 @@ func (a *app) survey(ctx context.Context) (*ini.Config, *members.Survey, error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
 	defer cancel()
-	return file, members.Take(ctx, file), nil
+	return file, members.RunSurvey(ctx, file), nil
 }
 
 // memberConfig is clientConfig for verbs that talk to certain nodes: it has the members where the

@@ -37,7 +37,7 @@ says why and ends with one of Arakoon's exit codes: 43 and 44 for directories, 4
 			if o.config == "" || o.name == "" {
 				return &usageError{"server needs --config FILE and --node NAME"}
 			}
-			o.terminal = isTerminal(a.err)
+			o.terminal = isTerminal(a.stderr)
 			return a.runNode(&o)
 		},
 	}
@@ -67,7 +67,7 @@ func isTerminal(w any) bool {
 
 // runNode runs a node until a signal ends it, or it ends itself.
 func (a *app) runNode(o *nodeOptions) error {
-	a.flush = a.detach()
+	a.flush = a.spoolOutputs()
 	cfg, warnings, err := ini.Load(o.config)
 	a.warn(warnings)
 	if err != nil {
@@ -86,7 +86,7 @@ func (a *app) runNode(o *nodeOptions) error {
 	}
 	defer log.close()
 	if text := rootWarning(n); text != "" {
-		fmt.Fprintln(a.err, "warning: "+text)
+		fmt.Fprintln(a.stderr, "warning: "+text)
 		log.Warn(text)
 	}
 	// Before the start, so that no signal is lost.
@@ -102,11 +102,11 @@ func (a *app) runNode(o *nodeOptions) error {
 	}
 	if err := realnet.FitProcess(&rc); err != nil {
 		log.fatal("node does not start", "reason", err)
-		return refused(cfg, n, err)
+		return startError(cfg, n, err)
 	}
 	server, err := realnet.Start(rc)
 	if err != nil {
-		err = refused(cfg, n, err)
+		err = startError(cfg, n, err)
 		log.fatal("node does not start", "reason", err)
 		return err
 	}
@@ -114,13 +114,13 @@ func (a *app) runNode(o *nodeOptions) error {
 }
 
 func (a *app) openNodeLog(n *ini.Node, o *nodeOptions) (*nodeLog, error) {
-	terminal := a.err
+	terminal := a.stderr
 	if !o.terminal {
 		terminal = nil
 	}
-	log, err := openLog(n, terminal, a.out)
+	log, err := openLog(n, terminal, a.stdout)
 	if err != nil {
-		return nil, &refusal{refuseConfigured, advised(fmt.Errorf("problem: log of node %s: %w", n.Name, err))}
+		return nil, &refusal{refuseConfigured, withFileAdvice(fmt.Errorf("problem: log of node %s: %w", n.Name, err))}
 	}
 	return log, nil
 }
@@ -171,11 +171,11 @@ func (a *app) serve(server *realnet.Server, log *nodeLog, o *nodeOptions, signal
 			log.fatal("node ends by itself", "reason", err)
 			return fmt.Errorf("node %s going down: %w", o.name, err)
 		case s := <-signals:
-			if !ends(s) {
-				go attend(s, log, o) // a file may hang
+			if !isStopSignal(s) {
+				go handleSignal(s, log, o) // a file may hang
 				continue
 			}
-			fmt.Fprintln(a.out, "got "+signalName(s))
+			fmt.Fprintln(a.stdout, "got "+signalName(s))
 			if err := stop(server, signals); err != nil {
 				log.fatal("node did not stop cleanly", "reason", err)
 				return err
@@ -186,12 +186,12 @@ func (a *app) serve(server *realnet.Server, log *nodeLog, o *nodeOptions, signal
 	}
 }
 
-// stopWithin bounds a clean stop: management scripts kill after 10 s.
-const stopWithin = 7 * time.Second
+// stopTimeout bounds a clean stop: management scripts kill after 10 s.
+const stopTimeout = 7 * time.Second
 
 // stop ends the node cleanly; a second signal leaves out what can be left out.
 func stop(server *realnet.Server, signals <-chan os.Signal) error {
-	ctx, cancel := context.WithTimeout(context.Background(), stopWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	ended := make(chan struct{})
 	defer close(ended)
@@ -199,7 +199,7 @@ func stop(server *realnet.Server, signals <-chan os.Signal) error {
 		for {
 			select {
 			case s := <-signals:
-				if ends(s) {
+				if isStopSignal(s) {
 					cancel()
 				}
 			case <-ended:
@@ -210,11 +210,11 @@ func stop(server *realnet.Server, signals <-chan os.Signal) error {
 	return server.Stop(ctx)
 }
 
-// ends reports whether a signal asks the node to stop.
-func ends(s os.Signal) bool { return s == syscall.SIGTERM || s == os.Interrupt }
+// isStopSignal reports whether a signal asks the node to stop.
+func isStopSignal(s os.Signal) bool { return s == syscall.SIGTERM || s == os.Interrupt }
 
-// attend does what the other signals ask for.
-func attend(s os.Signal, log *nodeLog, o *nodeOptions) {
+// handleSignal does what the other signals ask for.
+func handleSignal(s os.Signal, log *nodeLog, o *nodeOptions) {
 	if s == syscall.SIGQUIT {
 		stacks := make([]byte, spoolBytes/4)
 		log.Warn("got QUIT: this is what every goroutine does", "stacks", string(stacks[:runtime.Stack(stacks, true)]))

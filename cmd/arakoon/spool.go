@@ -14,8 +14,8 @@ import (
 // spoolBytes bounds what waits in a spool.
 const spoolBytes = 1 << 20
 
-// spoolTime is how long the end of a node waits for outputs that take nothing.
-const spoolTime = time.Second
+// spoolFlushTimeout is how long the end of a node waits for outputs that take nothing.
+const spoolFlushTimeout = time.Second
 
 // spool is an output of a node, written on a goroutine of its own: whoever writes to a
 // pipe that nobody reads, a terminal that somebody has stopped or a disk that hangs is
@@ -26,7 +26,7 @@ type spool struct {
 
 	mu      sync.Mutex
 	waiting []byte        // text to be written; at most spoolBytes
-	lost    int           // lines that are missing behind waiting
+	dropped int           // lines that are missing behind waiting
 	torn    bool          // the output ends in the middle of a line
 	closed  bool          // nothing more comes
 	wake    chan struct{} // capacity 1: waiting or closed has changed
@@ -44,15 +44,15 @@ func (s *spool) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || len(s.waiting)+len(p) > spoolBytes {
-		s.lost++
+		s.dropped++
 		return len(p), nil
 	}
-	if s.lost > 0 {
+	if s.dropped > 0 {
 		if s.torn {
 			s.waiting = append(s.waiting, '\n')
 		}
-		s.waiting = fmt.Appendf(s.waiting, `{"level":"warning","msg":"lines are missing here: nobody took them","lines":%d}`+"\n", s.lost)
-		s.lost, s.torn = 0, false
+		s.waiting = fmt.Appendf(s.waiting, `{"level":"warning","msg":"lines are missing here: nobody took them","lines":%d}`+"\n", s.dropped)
+		s.dropped, s.torn = 0, false
 	}
 	s.waiting = append(s.waiting, p...)
 	s.signal()
@@ -75,7 +75,7 @@ func (s *spool) run() {
 		s.waiting = nil
 		s.mu.Unlock()
 		if n, err := s.to.Write(text); err != nil {
-			s.missed(text, n)
+			s.recordShortWrite(text, n)
 		}
 		if last {
 			return
@@ -83,18 +83,18 @@ func (s *spool) run() {
 	}
 }
 
-// missed notes that the output took only the first n bytes of text.
-func (s *spool) missed(text []byte, n int) {
+// recordShortWrite notes that the output took only the first n bytes of text.
+func (s *spool) recordShortWrite(text []byte, n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lost += bytes.Count(text[n:], []byte("\n"))
+	s.dropped += bytes.Count(text[n:], []byte("\n"))
 	s.torn = s.torn || n > 0 && text[n-1] != '\n'
 }
 
 // endSpools takes no more text and waits until what is there has been written, for
-// spoolTime at most.
+// spoolFlushTimeout at most.
 func endSpools(spools ...*spool) {
-	late := time.After(spoolTime)
+	late := time.After(spoolFlushTimeout)
 	for _, s := range spools {
 		s.mu.Lock()
 		s.closed = true
@@ -110,14 +110,14 @@ func endSpools(spools ...*spool) {
 	}
 }
 
-// detach makes the outputs those of a node: nothing that becomes of them ends it or makes
+// spoolOutputs makes the outputs those of a node: nothing that becomes of them ends it or makes
 // it wait. flush writes what is left.
-func (a *app) detach() (flush func()) {
+func (a *app) spoolOutputs() (flush func()) {
 	// A closed pipe would end the process, and a terminal may stop one in the background
 	// that writes to it.
 	signal.Ignore(syscall.SIGPIPE, syscall.SIGTTOU)
-	out, errw := newSpool(a.out), newSpool(looseStderr(a.err))
-	a.out, a.err = out, errw
+	out, errw := newSpool(a.stdout), newSpool(unblockCrashOutput(a.stderr))
+	a.stdout, a.stderr = out, errw
 	log.SetOutput(errw) // the standard library's servers write there
 	return func() { endSpools(out, errw) }
 }

@@ -114,7 +114,7 @@ func (a *app) checkStore(f storeFile) error {
 		return errors.Join(a.json(object{"clean": r.Clean(), "instance": r.Meta.Applied, "keys": r.Keys, "content_digest": r.Sum.String(),
 			"pages": r.Pages, "free_pages": r.FreePages, "findings": findings, "more_findings": r.More, "notes": orEmpty(r.Notes)}), failed)
 	}
-	w := bufio.NewWriter(a.out)
+	w := bufio.NewWriter(a.stdout)
 	for _, x := range r.Findings {
 		fmt.Fprintf(w, "DAMAGED page %d: %s\n", x.Page, x.Text)
 	}
@@ -137,7 +137,7 @@ func (a *app) dumpStoreVerb() *cobra.Command {
 	var values bool
 	c := a.storeTool("dump", "print a store", `Print a store: its checkpoints, pages and keys; with --values the values too.`,
 		func(f storeFile) error {
-			w := bufio.NewWriter(a.out)
+			w := bufio.NewWriter(a.stdout)
 			return errors.Join(tree.Dump(w, f, f.name, values), w.Flush())
 		})
 	c.Flags().BoolVar(&values, "values", false, "print values too")

@@ -27,8 +27,8 @@ func (a *app) openTarget(ctx context.Context, path string) (*target, error) {
 	info, err := os.Stat(path)
 	switch {
 	case path == "-" || err == nil && a.isOutput(info):
-		t := &target{Writer: a.out}
-		a.out = a.err
+		t := &target{Writer: a.stdout}
+		a.stdout = a.stderr
 		return t, nil
 	case errors.Is(err, os.ErrNotExist) || err == nil && info.Mode().IsRegular():
 		return newFile(path, info)
@@ -44,7 +44,7 @@ func (a *app) openTarget(ctx context.Context, path string) (*target, error) {
 // isOutput reports whether a file is standard output under another name, as /dev/stdout
 // is: opened anew it would be written to from its beginning.
 func (a *app) isOutput(info os.FileInfo) bool {
-	f, ok := a.out.(*os.File)
+	f, ok := a.stdout.(*os.File)
 	if !ok {
 		return false
 	}

@@ -17,10 +17,10 @@ import (
 const (
 	tourKeys  = 500
 	tourNodes = 3 // a cluster that goes on without one of them
-	// tourPatience bounds the whole tour, and with it each of its waits.
-	tourPatience = 90 * time.Second
-	// tourRetry bounds one attempt of an update across the change of masters.
-	tourRetry = 20 * time.Second
+	// tourTimeout bounds the whole tour, and with it each of its waits.
+	tourTimeout = 90 * time.Second
+	// tourAttemptTimeout bounds one attempt of an update across the change of masters.
+	tourAttemptTimeout = 20 * time.Second
 )
 
 // tour is a walk through a cluster's life, one step after the other.
@@ -35,7 +35,7 @@ type tour struct {
 
 // tour runs unattended and says in its last line how it ended.
 func (a *app) tour(ctx context.Context, dir string, lease time.Duration) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, tourPatience)
+	ctx, cancel := context.WithTimeout(ctx, tourTimeout)
 	defer cancel()
 	if dir == "" {
 		if dir, err = os.MkdirTemp("", "arakoon-demo-"); err != nil {
@@ -56,25 +56,25 @@ func (a *app) tour(ctx context.Context, dir string, lease time.Duration) (err er
 	}
 	last, err := t.walk(ctx)
 	if ctx.Err() != nil { // ctrl-C
-		fmt.Fprintf(a.out, "demo interrupted seconds=%.1f\n", time.Since(t.start).Seconds())
+		fmt.Fprintf(a.stdout, "demo interrupted seconds=%.1f\n", time.Since(t.start).Seconds())
 		return errors.Join(ctx.Err(), t.client.Close(), c.Close())
 	}
 	if err != nil {
-		fmt.Fprintln(a.err, nodeLogs(c))
+		fmt.Fprintln(a.stderr, nodeLogs(c))
 	}
 	err = errors.Join(err, t.client.Close(), c.Close())
 	if err != nil {
-		fmt.Fprintf(a.out, "demo failed seconds=%.1f\n", time.Since(t.start).Seconds())
+		fmt.Fprintf(a.stdout, "demo failed seconds=%.1f\n", time.Since(t.start).Seconds())
 		return err
 	}
 	t.say("stopped all nodes")
-	fmt.Fprintf(a.out, "demo ok %s seconds=%.1f\n", last, time.Since(t.start).Seconds())
+	fmt.Fprintf(a.stdout, "demo ok %s seconds=%.1f\n", last, time.Since(t.start).Seconds())
 	return nil
 }
 
 // say prints a step that is done, with the time since the start.
 func (t *tour) say(format string, args ...any) {
-	fmt.Fprintf(t.a.out, "[%5.2f s] %s\n", time.Since(t.start).Seconds(), fmt.Sprintf(format, args...))
+	fmt.Fprintf(t.a.stdout, "[%5.2f s] %s\n", time.Since(t.start).Seconds(), fmt.Sprintf(format, args...))
 }
 
 // walk does the steps and returns what its last line shall say.
@@ -168,7 +168,7 @@ func (t *tour) set(ctx context.Context, key string, value []byte) error {
 		if err := t.c.Failed(); err != nil {
 			return err
 		}
-		once, cancel := context.WithTimeout(ctx, tourRetry)
+		once, cancel := context.WithTimeout(ctx, tourAttemptTimeout)
 		err := t.client.Set(once, key, value)
 		cancel()
 		if err == nil {

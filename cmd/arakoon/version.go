@@ -21,7 +21,7 @@ func (a *app) versionVerb() *cobra.Command {
 				commit, built := revision()
 				return a.json(object{"commit": commit, "built": built, "machine": runtime.GOOS + "/" + runtime.GOARCH, "go": runtime.Version()})
 			}
-			_, err := fmt.Fprint(a.out, versionText())
+			_, err := fmt.Fprint(a.stdout, versionText())
 			return err
 		},
 	}

@@ -107,12 +107,12 @@ func checkHost(host string) error {
 }
 
 // Client lists the client port on every IP, as host:port.
-func (a Address) Client() []string { return a.on(a.ClientPort) }
+func (a Address) Client() []string { return a.withPort(a.ClientPort) }
 
 // Messaging lists the messaging port on every IP, as host:port.
-func (a Address) Messaging() []string { return a.on(a.MessagingPort) }
+func (a Address) Messaging() []string { return a.withPort(a.MessagingPort) }
 
-func (a Address) on(port int) (all []string) {
+func (a Address) withPort(port int) (all []string) {
 	if port == 0 {
 		return nil
 	}

@@ -70,11 +70,11 @@ func (c *Client) query(ctx context.Context, q command.Query, key string, opts []
 func (c *Client) update(ctx context.Context, u command.Update, key string) (wire.Reply, error) {
 	op := wire.UpdateOp(u)
 	if err := command.DefaultLimits().Check(u); err != nil {
-		s := story{op: op.String(), key: key}
+		s := attemptLog{op: op.String(), key: key}
 		return wire.Reply{}, s.fail(ErrLimit, fmt.Errorf("the update takes %d bytes; a value must be shorter than %d and an update at most %d",
 			command.Size(u), command.MaxValueBytes, command.MaxUpdateBytes))
 	}
-	return c.onMaster(ctx, request{op: op, key: key, frame: wire.AppendUpdate(nil, u), update: true, alone: callsFunction(u)})
+	return c.onMaster(ctx, request{op: op, key: key, frame: wire.AppendUpdate(nil, u), update: true, exclusive: callsFunction(u)})
 }
 
 // callsFunction reports whether u may fail as a user function does: with an
@@ -227,39 +227,39 @@ func (c *Client) Apply(ctx context.Context, s *Sequence) error {
 
 // WhoMaster finds the master and returns its name. While there is none it waits.
 func (c *Client) WhoMaster(ctx context.Context) (string, error) {
-	s := story{op: wire.OpWhoMaster.String()}
+	s := attemptLog{op: wire.OpWhoMaster.String()}
 	for n := 0; ; n++ {
-		if err := c.pause(ctx, n); err != nil {
-			return "", c.giveUp(&s, ErrNoMaster, err)
+		if err := c.backOff(ctx, n); err != nil {
+			return "", c.failCall(&s, ErrNoMaster, err)
 		}
 		s.attempts++
 		round, err := c.finder.ask(ctx)
 		if err != nil {
-			return "", c.giveUp(&s, ErrNoMaster, err)
+			return "", c.failCall(&s, ErrNoMaster, err)
 		}
 		if round.master != nil {
 			return round.master.name, nil
 		}
 		for _, f := range round.failures {
-			s.note(f.Endpoint, f.Err)
+			s.recordFailure(f.Endpoint, f.Err)
 		}
 	}
 }
 
-// admin sends a command without fields to a node, or to the master if node is "".
-func (c *Client) admin(ctx context.Context, node string, op wire.Op) (wire.Reply, error) {
-	r := request{op: op, frame: wire.AppendCommand(nil, op), alone: op == wire.OpDropMaster || op == wire.OpFlushStore}
+// sendCommand sends a command without fields to a node, or to the master if node is "".
+func (c *Client) sendCommand(ctx context.Context, node string, op wire.Op) (wire.Reply, error) {
+	r := request{op: op, frame: wire.AppendCommand(nil, op), exclusive: op == wire.OpDropMaster || op == wire.OpFlushStore}
 	if node == "" {
 		return c.onMaster(ctx, r)
 	}
-	return c.on(ctx, node, r)
+	return c.onNode(ctx, node, r)
 }
 
 // The calls below go to one node, or to the master if node is "".
 
 // AskMaster returns whom node believes to be the master; "" if nobody.
 func (c *Client) AskMaster(ctx context.Context, node string) (string, error) {
-	r, err := c.admin(ctx, node, wire.OpWhoMaster)
+	r, err := c.sendCommand(ctx, node, wire.OpWhoMaster)
 	return string(r.Option.Bytes), err
 }
 
@@ -270,7 +270,7 @@ func (c *Client) Ping(ctx context.Context, node string) (string, error) {
 		reply, err := c.onMaster(ctx, r)
 		return string(reply.Bytes), err
 	}
-	reply, err := c.on(ctx, node, r)
+	reply, err := c.onNode(ctx, node, r)
 	return string(reply.Bytes), err
 }
 
@@ -285,32 +285,32 @@ func (v Version) String() string { return fmt.Sprintf("%d.%d.%d", v.Major, v.Min
 
 // Version returns the server's version.
 func (c *Client) Version(ctx context.Context, node string) (Version, error) {
-	r, err := c.admin(ctx, node, wire.OpVersion)
+	r, err := c.sendCommand(ctx, node, wire.OpVersion)
 	return Version{int(r.Version[0]), int(r.Version[1]), int(r.Version[2]), string(r.Bytes)}, err
 }
 
 // CurrentState names the node's state in the words of Arakoon, for people.
 func (c *Client) CurrentState(ctx context.Context, node string) (string, error) {
-	r, err := c.admin(ctx, node, wire.OpCurrentState)
+	r, err := c.sendCommand(ctx, node, wire.OpCurrentState)
 	return string(r.Bytes), err
 }
 
 // ExpectProgressPossible reports whether the node believes that updates would be
 // committed now.
 func (c *Client) ExpectProgressPossible(ctx context.Context, node string) (bool, error) {
-	r, err := c.admin(ctx, node, wire.OpExpectProgressPossible)
+	r, err := c.sendCommand(ctx, node, wire.OpExpectProgressPossible)
 	return r.Found, err
 }
 
 // GetTxID returns how far the node has applied the log, for AtLeast.
 func (c *Client) GetTxID(ctx context.Context, node string) (Stamp, error) {
-	r, err := c.admin(ctx, node, wire.OpGetTxID)
+	r, err := c.sendCommand(ctx, node, wire.OpGetTxID)
 	return Stamp(r.Count), err
 }
 
 // FlushStore makes the node write its store to disk.
 func (c *Client) FlushStore(ctx context.Context, node string) error {
-	_, err := c.admin(ctx, node, wire.OpFlushStore)
+	_, err := c.sendCommand(ctx, node, wire.OpFlushStore)
 	return err
 }
 
@@ -324,13 +324,13 @@ func (c *Client) DropMaster(ctx context.Context, node string) error {
 		}
 		node = m
 	}
-	_, err := c.admin(ctx, node, wire.OpDropMaster)
+	_, err := c.sendCommand(ctx, node, wire.OpDropMaster)
 	return err
 }
 
 // Statistics returns the node's figures as a tree of named values.
 func (c *Client) Statistics(ctx context.Context, node string) (Statistic, error) {
-	r, err := c.admin(ctx, node, wire.OpStatistics)
+	r, err := c.sendCommand(ctx, node, wire.OpStatistics)
 	if err != nil {
 		return Statistic{}, err
 	}

@@ -66,8 +66,8 @@ type Client struct {
 	directory directory
 	finder    finder
 
-	// local is the node that reads go to which need no master.
-	local atomic.Pointer[node]
+	// localReadNode is the node that reads go to which need no master.
+	localReadNode atomic.Pointer[node]
 
 	ctx   context.Context // ends with Close
 	stop  context.CancelFunc
@@ -101,7 +101,7 @@ func New(cfg Config) (*Client, error) {
 		cfg.Connections = DefaultConnections
 	}
 	if cfg.Dial == nil {
-		cfg.Dial = (&net.Dialer{Control: noticeLoss}).DialContext
+		cfg.Dial = (&net.Dialer{Control: setUserTimeout}).DialContext
 	}
 	c := &Client{cfg: cfg}
 	c.ctx, c.stop = context.WithCancel(context.Background())
@@ -145,8 +145,8 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// task runs f on a goroutine that Close waits for; false if Close came first.
-func (c *Client) task(f func()) bool {
+// spawn runs f on a goroutine that Close waits for; false if Close came first.
+func (c *Client) spawn(f func()) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {

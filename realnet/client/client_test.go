@@ -337,7 +337,7 @@ func TestAtLeastGivesUpWhenNobodyIsFreshEnough(t *testing.T) {
 
 // A silent node keeps the update it has, gets no new ones, and its answer still
 // counts when it comes.
-func TestSilentMasterIsLeftButNotForgotten(t *testing.T) {
+func TestUpdateAtASilentMasterStillGetsItsAnswer(t *testing.T) {
 	cl := newCluster(t, "n0", "n1")
 	c := cl.client()
 	ctx := within(t, 20*time.Second)
@@ -443,7 +443,7 @@ func TestCloseEndsCalls(t *testing.T) {
 	require.ErrorIs(t, err, ErrClosed)
 }
 
-func TestWrongClusterIsSaid(t *testing.T) {
+func TestWrongClusterIsNamedInTheError(t *testing.T) {
 	cl := newCluster(t, "n0")
 	c := cl.client(func(cfg *Config) { cfg.Cluster = "other" })
 	err := c.Set(within(t, 300*time.Millisecond), "k", nil)

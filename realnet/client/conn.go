@@ -18,11 +18,11 @@ import (
 
 // Why a connection ended, as far as the Client decides it.
 var (
-	errStalled = errors.New("no answer in time")
-	errRefused = errors.New("the node refused the request before this one on the same connection")
-	errRetired = errors.New("the connection takes no more requests")
-	errLost    = errors.New("the node closed the connection")
-	errShunned = errors.New("the node closed the connection before it answered: it has just stopped, or it is of another cluster, or this isn't its client_port")
+	errStalled          = errors.New("no answer in time")
+	errRefused          = errors.New("the node refused the request before this one on the same connection")
+	errRetired          = errors.New("the connection takes no more requests")
+	errClosedByNode     = errors.New("the node closed the connection")
+	errClosedUnanswered = errors.New("the node closed the connection before it answered: it has just stopped, or it is of another cluster, or this isn't its client_port")
 )
 
 // stallRule says what becomes of a connection whose node is silent while
@@ -41,8 +41,8 @@ const (
 	writeChunk   = 256 << 10
 )
 
-// lossTimeout is how long the other machine may leave what was sent unconfirmed.
-const lossTimeout = 30 * time.Second
+// unackedTimeout is how long the other machine may leave what was sent unconfirmed.
+const unackedTimeout = 30 * time.Second
 
 // call is one request on its way.
 type call struct {
@@ -60,30 +60,30 @@ type call struct {
 // conn is a connection on which requests are pipelined: a node answers those of
 // one connection in order. What waits is written together.
 type conn struct {
-	nc    net.Conn
-	at    string // node and address, for errors
-	stall stallRule
-	quiet time.Duration // the stall time-out
-	// stalled is called when the node has been silent for that long; nil: nobody wants to know.
-	stalled func()
-	load    atomic.Int32 // requests without an answer
+	nc           net.Conn
+	endpoint     string // node and address, for errors
+	stall        stallRule
+	stallTimeout time.Duration // the stall time-out
+	// onStall is called when the node has been silent for that long; nil: nobody wants to know.
+	onStall func()
+	pending atomic.Int32 // requests without an answer
 
-	mu       sync.Mutex
-	queue    []*call // not written yet
-	sent     []*call // written, in order
-	waiting  int     // of sent, those whose caller still waits
-	answered bool    // the node has answered something
-	err      error   // set: takes no more requests
-	broken   bool    // can't be written to
-	ended    bool
-	wake     chan struct{} // capacity 1: there is something in queue
-	over     chan struct{} // closed when the connection has ended
+	mu          sync.Mutex
+	queue       []*call // not written yet
+	sent        []*call // written, in order
+	waiting     int     // of sent, those whose caller still waits
+	answered    bool    // the node has answered something
+	err         error   // set: takes no more requests
+	writeFailed bool    // can't be written to
+	ended       bool
+	wake        chan struct{} // capacity 1: there is something in queue
+	done        chan struct{} // closed when the connection has ended
 }
 
 // newConn makes a connection of nc; the caller runs read and write.
 func newConn(nc net.Conn, at string, stall stallRule, quiet time.Duration) *conn {
-	return &conn{nc: nc, at: at, stall: stall, quiet: quiet,
-		wake: make(chan struct{}, 1), over: make(chan struct{})}
+	return &conn{nc: nc, endpoint: at, stall: stall, stallTimeout: quiet,
+		wake: make(chan struct{}, 1), done: make(chan struct{})}
 }
 
 // do sends a request and waits for its answer. If err is not nil no answer came,
@@ -108,7 +108,7 @@ func (c *conn) enqueue(k *call) error {
 		return c.err
 	}
 	c.queue = append(c.queue, k)
-	c.load.Add(1)
+	c.pending.Add(1)
 	select {
 	case c.wake <- struct{}{}:
 	default:
@@ -128,7 +128,7 @@ func (c *conn) abandon(k *call) bool {
 	c.mu.Lock()
 	if i := slices.Index(c.queue, k); i >= 0 {
 		c.queue = slices.Delete(c.queue, i, i+1)
-		c.load.Add(-1)
+		c.pending.Add(-1)
 		c.mu.Unlock()
 		return false
 	}
@@ -136,7 +136,7 @@ func (c *conn) abandon(k *call) bool {
 		k.abandoned = true
 		c.waiting--
 	}
-	idle := c.idle()
+	idle := c.drained()
 	c.mu.Unlock()
 	if idle {
 		c.end(errRetired)
@@ -149,21 +149,21 @@ func (c *conn) abandon(k *call) bool {
 	}
 }
 
-// idle reports whether nobody needs the connection any more. The caller holds mu.
-func (c *conn) idle() bool { return c.err != nil && c.waiting <= 0 && len(c.queue) == 0 }
+// drained reports whether nobody needs the connection any more. The caller holds mu.
+func (c *conn) drained() bool { return c.err != nil && c.waiting <= 0 && len(c.queue) == 0 }
 
-// write writes what is queued, with first before it, until the connection ends.
-func (c *conn) write(first []byte) {
+// writeLoop writes what is queued, with first before it, until the connection ends.
+func (c *conn) writeLoop(first []byte) {
 	buf := first
 	for {
 		select {
 		case <-c.wake:
-		case <-c.over:
+		case <-c.done:
 			return
 		}
-		buf = c.takeQueue(buf)
+		buf = c.moveQueueToSent(buf)
 		if err := c.send(buf); err != nil {
-			c.breakOff(fmt.Errorf("writing: %w", err))
+			c.onWriteError(fmt.Errorf("writing: %w", err))
 			return
 		}
 		if buf = buf[:0]; cap(buf) > 1<<20 {
@@ -183,28 +183,28 @@ func (c *conn) send(b []byte) error {
 	return nil
 }
 
-// breakOff takes no more requests after a failed write. The reader ends the
+// onWriteError takes no more requests after a failed write. The reader ends the
 // connection: the node's last answer, which says why, may be there to be read.
-func (c *conn) breakOff(err error) {
+func (c *conn) onWriteError(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.broken = true
+	c.writeFailed = true
 	if c.err == nil {
 		c.err = err
 	}
-	c.expect(c.quiet)
+	c.setReadTimeout(c.stallTimeout)
 }
 
-// takeQueue moves what is queued to sent, before it is written: an answer may be
+// moveQueueToSent moves what is queued to sent, before it is written: an answer may be
 // there sooner than the write returns.
-func (c *conn) takeQueue(buf []byte) []byte {
+func (c *conn) moveQueueToSent(buf []byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ended {
 		return buf
 	}
 	if len(c.sent) == 0 && len(c.queue) > 0 {
-		c.expect(c.quiet)
+		c.setReadTimeout(c.stallTimeout)
 	}
 	for i, k := range c.queue {
 		buf = append(buf, k.frame...)
@@ -218,8 +218,8 @@ func (c *conn) takeQueue(buf []byte) []byte {
 	return buf
 }
 
-// expect bounds the wait for the next bytes; 0: no bound. The caller holds mu.
-func (c *conn) expect(d time.Duration) {
+// setReadTimeout bounds the wait for the next bytes; 0: no bound. The caller holds mu.
+func (c *conn) setReadTimeout(d time.Duration) {
 	var at time.Time
 	if d > 0 {
 		at = time.Now().Add(d)
@@ -231,36 +231,36 @@ func (c *conn) expect(d time.Duration) {
 // node may be silent for the stall time-out, counted from its last bytes.
 func (c *conn) Read(p []byte) (int, error) {
 	c.mu.Lock()
-	if c.broken || len(c.sent) > 0 && c.err == nil {
-		c.expect(c.quiet)
+	if c.writeFailed || len(c.sent) > 0 && c.err == nil {
+		c.setReadTimeout(c.stallTimeout)
 	} else {
-		c.expect(0)
+		c.setReadTimeout(0)
 	}
 	c.mu.Unlock()
 	return c.nc.Read(p)
 }
 
-// read takes answers until the connection ends.
-func (c *conn) read() {
+// readLoop takes answers until the connection ends.
+func (c *conn) readLoop() {
 	r := bufio.NewReaderSize(c, 32<<10)
 	for {
 		if _, err := r.Peek(1); err != nil {
 			if errors.Is(err, os.ErrDeadlineExceeded) {
-				if c.stalled != nil {
-					c.stalled()
+				if c.onStall != nil {
+					c.onStall()
 				}
 				if c.retire() {
 					continue
 				}
 				c.end(errStalled)
 			} else {
-				c.end(c.whyLost())
+				c.end(c.closeError())
 			}
 			return
 		}
 		k := c.head()
 		if k == nil {
-			c.unasked(r)
+			c.endUnsolicited(r)
 			return
 		}
 		reply, err := wire.ReadReply(r, k.op)
@@ -274,14 +274,14 @@ func (c *conn) read() {
 	}
 }
 
-// whyLost: a node says nothing at all to clients of another cluster.
-func (c *conn) whyLost() error {
+// closeError: a node says nothing at all to clients of another cluster.
+func (c *conn) closeError() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.answered {
-		return errLost
+		return errClosedByNode
 	}
-	return errShunned
+	return errClosedUnanswered
 }
 
 // retire lets a silent connection keep its requests but get no more; false if
@@ -289,21 +289,21 @@ func (c *conn) whyLost() error {
 func (c *conn) retire() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stall == stallBreaks || c.broken || c.ended {
+	if c.stall == stallBreaks || c.writeFailed || c.ended {
 		return false
 	}
 	c.err = errStalled
-	return !c.idle()
+	return !c.drained()
 }
 
 // drain takes no more requests, and ends the connection with its last answer. One with reads
 // under way is left for the next time: it would no longer notice a node that is silent.
 func (c *conn) drain() {
 	c.mu.Lock()
-	if c.err == nil && (c.stall == stallRetires || c.load.Load() == 0) {
+	if c.err == nil && (c.stall == stallRetires || c.pending.Load() == 0) {
 		c.err = errRetired
 	}
-	idle := c.idle()
+	idle := c.drained()
 	c.mu.Unlock()
 	if idle {
 		c.end(errRetired)
@@ -320,8 +320,8 @@ func (c *conn) head() *call {
 	return c.sent[0]
 }
 
-// unasked ends a connection on which the node says something that is no answer.
-func (c *conn) unasked(r *bufio.Reader) {
+// endUnsolicited ends a connection on which the node says something that is no answer.
+func (c *conn) endUnsolicited(r *bufio.Reader) {
 	reply, err := wire.ReadReply(r, wire.OpNop)
 	switch {
 	case err != nil:
@@ -342,7 +342,7 @@ func (c *conn) deliver(k *call, reply wire.Reply) bool {
 	}
 	c.sent[0] = nil
 	c.sent = c.sent[1:]
-	c.load.Add(-1)
+	c.pending.Add(-1)
 	if !k.abandoned {
 		c.waiting--
 	}
@@ -352,11 +352,11 @@ func (c *conn) deliver(k *call, reply wire.Reply) bool {
 	if closes && c.err == nil {
 		c.err = errRetired
 	}
-	idle := c.idle()
+	idle := c.drained()
 	c.mu.Unlock()
 
 	k.reply = reply
-	refused := closes && refusal(reply.Err.Code, first)
+	refused := closes && refusesPipeline(reply.Err.Code, first)
 	if refused && reply.Err.Code == command.CodeGoingDown {
 		k.err, k.sent = reply.Err, false // said before it looked at the request
 	}
@@ -365,7 +365,7 @@ func (c *conn) deliver(k *call, reply wire.Reply) bool {
 	case refused:
 		c.end(errRefused)
 	case closes:
-		c.end(errLost)
+		c.end(errClosedByNode)
 	case idle:
 		c.end(errRetired)
 	default:
@@ -374,11 +374,11 @@ func (c *conn) deliver(k *call, reply wire.Reply) bool {
 	return false
 }
 
-// refusal reports whether a node that answers with code has executed neither
+// refusesPipeline reports whether a node that answers with code has executed neither
 // that request nor any sent behind it on the same connection. An Arakoon node
 // takes the requests of a connection one by one and stops at such an answer;
 // ours queues them together and keeps the same promise.
-func refusal(code command.Code, first bool) bool {
+func refusesPipeline(code command.Code, first bool) bool {
 	return code == command.CodeNotMaster || code == command.CodeMaxConnections ||
 		code == command.CodeGoingDown && first
 }
@@ -396,7 +396,7 @@ func (c *conn) end(err error) {
 	}
 	sent, queue := c.sent, c.queue
 	c.sent, c.queue = nil, nil
-	close(c.over)
+	close(c.done)
 	c.mu.Unlock()
 	_ = c.nc.Close() // nothing is left to be said
 	for _, k := range sent {
@@ -408,5 +408,5 @@ func (c *conn) end(err error) {
 		k.err = err
 		close(k.done)
 	}
-	c.load.Store(0)
+	c.pending.Store(0)
 }

@@ -60,7 +60,7 @@ func (d *directory) readers() []*node {
 	defer d.mu.Unlock()
 	var chosen, others, left []*node
 	for _, n := range d.nodes {
-		if n.left.Load() {
+		if n.removed.Load() {
 			left = append(left, n)
 		} else if len(n.configured) > 0 {
 			chosen = append(chosen, n)
@@ -76,9 +76,9 @@ func shuffled(nodes []*node) []*node {
 	return nodes
 }
 
-// believes reports whether m replaces what is known. A node that slept would bring back machines
+// accepts reports whether m replaces what is known. A node that slept would bring back machines
 // that are gone; that the cluster was founded anew only its master can say. The caller holds mu.
-func (d *directory) believes(m *Membership) bool {
+func (d *directory) accepts(m *Membership) bool {
 	switch {
 	case len(m.Members) == 0:
 		return false
@@ -91,22 +91,22 @@ func (d *directory) believes(m *Membership) bool {
 	}
 }
 
-// take makes the nodes follow a membership.
-func (d *directory) take(m *Membership) {
+// apply makes the nodes follow a membership.
+func (d *directory) apply(m *Membership) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !d.believes(m) {
+	if !d.accepts(m) {
 		return
 	}
 	for i := range m.Members {
-		d.admit(&m.Members[i])
+		d.addMember(&m.Members[i])
 	}
-	d.dismiss(m)
+	d.dropFormerMembers(m)
 	d.members = m
 }
 
-// admit notes a member and its addresses. The caller holds mu.
-func (d *directory) admit(m *Member) {
+// addMember notes a member and its addresses. The caller holds mu.
+func (d *directory) addMember(m *Member) {
 	n, addresses := d.find(m.Name), m.Addresses()
 	if n == nil {
 		if len(addresses) == 0 || m.Name == "" {
@@ -115,19 +115,19 @@ func (d *directory) admit(m *Member) {
 		n = newNode(d.client, m.Name, nil)
 		d.nodes = append(d.nodes, n)
 	}
-	n.left.Store(false)
+	n.removed.Store(false)
 	n.learnAddresses(addresses)
 }
 
-// dismiss sees to the members that m no longer has. Their connections end when the answers are
+// dropFormerMembers sees to the members that m no longer has. Their connections end when the answers are
 // there: to close them would make outcomes unknown. The caller holds mu.
-func (d *directory) dismiss(m *Membership) {
+func (d *directory) dropFormerMembers(m *Membership) {
 	d.former = slices.DeleteFunc(d.former, func(n *node) bool { return n.drain() == 0 })
 	d.nodes = slices.DeleteFunc(d.nodes, func(n *node) bool {
 		if m.Find(n.name) != nil || d.members == nil || d.members.Find(n.name) == nil {
 			return false
 		}
-		n.left.Store(true)
+		n.removed.Store(true)
 		d.client.finder.forget(n)
 		if len(n.configured) == 0 {
 			d.former = append(d.former, n)
@@ -136,16 +136,16 @@ func (d *directory) dismiss(m *Membership) {
 	})
 }
 
-// learn asks a node for the members; nil if it doesn't tell.
-func (d *directory) learn(ctx context.Context, n *node) (m *Membership, reached bool) {
-	if until := n.oldUntil.Load(); d.client.cfg.FixedNodes || until != nil && time.Now().Before(*until) {
+// fetchMembers asks a node for the members; nil if it doesn't tell.
+func (d *directory) fetchMembers(ctx context.Context, n *node) (m *Membership, reached bool) {
+	if until := n.skipMembersUntil.Load(); d.client.cfg.FixedNodes || until != nil && time.Now().Before(*until) {
 		return nil, true
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*d.client.cfg.DialTimeout)
 	defer cancel()
-	reply, _, err := n.alone(ctx, wire.OpUserHook, membersRequest())
+	reply, _, err := n.sendExclusive(ctx, wire.OpUserHook, membersRequest())
 	if reply.Err != nil && reply.Err.Code != command.CodeMaxConnections && reply.Err.Code != command.CodeGoingDown {
-		n.oldUntil.Store(new(time.Now().Add(oldServerPause)))
+		n.skipMembersUntil.Store(new(time.Now().Add(oldServerPause)))
 	}
 	if err != nil || reply.Err != nil {
 		return nil, err == nil
@@ -153,22 +153,22 @@ func (d *directory) learn(ctx context.Context, n *node) (m *Membership, reached 
 	if m, err = decodeMembers(reply.Bytes); err != nil {
 		return nil, true
 	}
-	d.take(m)
+	d.apply(m)
 	if m.Source != n.name {
 		n.nextAddress() // another node has got this one
 	}
 	return m, true
 }
 
-// poll asks for the members from now on, first of a node that has answered. Else a Client that
+// startPolling asks for the members from now on, first of a node that has answered. Else a Client that
 // is idle, or reads locally, would know no living node once all were replaced.
-func (d *directory) poll(n *node) {
+func (d *directory) startPolling(n *node) {
 	c := d.client
 	if c.cfg.FixedNodes {
 		return
 	}
 	d.polling.Do(func() {
-		c.task(func() {
+		c.spawn(func() {
 			tick := time.NewTicker(c.cfg.MembersPeriod)
 			defer tick.Stop()
 			for from := n; ; {
@@ -186,7 +186,7 @@ func (d *directory) poll(n *node) {
 // refresh learns from n, and from the master if n isn't that. It returns which to ask next time.
 func (d *directory) refresh(n *node) *node {
 	c := d.client
-	m, reached := d.learn(c.ctx, n)
+	m, reached := d.fetchMembers(c.ctx, n)
 	if reached && (m == nil || m.Serving) {
 		return n
 	}
@@ -194,6 +194,6 @@ func (d *directory) refresh(n *node) *node {
 	if err != nil || r.master == nil {
 		return n
 	}
-	d.learn(c.ctx, r.master)
+	d.fetchMembers(c.ctx, r.master)
 	return r.master
 }

@@ -106,15 +106,15 @@ func TestMembers_NoRoundWaitsForAMachineThatWasReplaced(t *testing.T) {
 func TestMembers_WhatIsOlderOrForeignIsNotBelieved(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	d := &c.client(firstOnly).directory
-	d.take(membership(5, c.nodes[1]))
+	d.apply(membership(5, c.nodes[1]))
 	foreign := membership(9, c.nodes[0])
 	foreign.Cluster = "00000001"
 	for _, m := range []*Membership{membership(4, c.nodes[0]), membership(6), foreign} {
-		d.take(m)
+		d.apply(m)
 		require.NotNil(t, d.named("b"))
 	}
 	foreign.Serving = true
-	d.take(foreign)
+	d.apply(foreign)
 	require.Nil(t, d.named("b"))
 }
 

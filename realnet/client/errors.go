@@ -99,7 +99,7 @@ func (e *Error) Error() string {
 // Answered reports whether any node has answered at all, if only with a refusal.
 func (e *Error) Answered() bool {
 	return e.Code != command.CodeOK || slices.ContainsFunc(e.Failures, func(f Failure) bool {
-		return errors.Is(f.Err, errNoMasterKnown) || errors.As(f.Err, new(elsewhere)) || errors.As(f.Err, new(*command.Error))
+		return errors.Is(f.Err, errNoMasterKnown) || errors.As(f.Err, new(otherMasterError)) || errors.As(f.Err, new(*command.Error))
 	})
 }
 
@@ -124,8 +124,8 @@ func Retryable(err error) bool {
 	return errors.Is(err, ErrNoMaster) || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrStale)
 }
 
-// kind is the package's error for a code that a server gave.
-func kind(code command.Code, op string) error {
+// sentinelFor is the package's error for a code that a server gave.
+func sentinelFor(code command.Code, op string) error {
 	switch code {
 	case command.CodeNotFound:
 		return ErrNotFound
@@ -147,15 +147,15 @@ func kind(code command.Code, op string) error {
 	}
 }
 
-// story is what happened to a call so far.
-type story struct {
+// attemptLog is what happened to a call so far.
+type attemptLog struct {
 	op, key  string
 	attempts int
 	failures []Failure
 }
 
-// note keeps the last failure of each endpoint.
-func (s *story) note(endpoint string, err error) {
+// recordFailure keeps the last failure of each endpoint.
+func (s *attemptLog) recordFailure(endpoint string, err error) {
 	i := slices.IndexFunc(s.failures, func(f Failure) bool { return f.Endpoint == endpoint })
 	if i < 0 {
 		s.failures = append(s.failures, Failure{})
@@ -165,12 +165,12 @@ func (s *story) note(endpoint string, err error) {
 }
 
 // fail ends the story without a server's word.
-func (s *story) fail(err, cause error) error {
+func (s *attemptLog) fail(err, cause error) error {
 	return &Error{Op: s.op, Key: s.key, Attempts: s.attempts, Failures: s.failures, Err: err, Cause: cause}
 }
 
 // refused ends the story with a server's word.
-func (s *story) refused(endpoint string, e *command.Error) error {
+func (s *attemptLog) refused(endpoint string, e *command.Error) error {
 	return &Error{Op: s.op, Key: s.key, Attempts: s.attempts, Endpoint: endpoint,
-		Code: e.Code, Message: e.Message, Err: kind(e.Code, s.op)}
+		Code: e.Code, Message: e.Message, Err: sentinelFor(e.Code, s.op)}
 }

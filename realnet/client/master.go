@@ -15,10 +15,10 @@ import (
 type finder struct {
 	client *Client
 
-	mu     sync.Mutex
-	master *node  // as far as known
-	round  *round // under way
-	failed bool   // the last round found none
+	mu              sync.Mutex
+	master          *node  // as far as known
+	round           *round // under way
+	lastRoundFailed bool   // the last round found none
 }
 
 // round is one question to all nodes, for everybody who waits for its end.
@@ -27,10 +27,10 @@ type round struct {
 	master   *node
 	failures []Failure
 
-	again    bool // the one before found none
-	claims   chan claim
-	asked    map[*node]bool // true until it has answered or failed
-	answered []*node
+	afterFailure bool // the one before found none
+	claims       chan claim
+	asked        map[*node]bool // true until it has answered or failed
+	answered     []*node
 }
 
 // known returns the master without asking anybody.
@@ -61,8 +61,8 @@ func (f *finder) ask(ctx context.Context) (*round, error) {
 	f.mu.Lock()
 	r := f.round
 	if r == nil {
-		r = &round{done: make(chan struct{}), again: f.failed, claims: make(chan claim), asked: map[*node]bool{}}
-		if !f.client.task(func() { f.run(r) }) {
+		r = &round{done: make(chan struct{}), afterFailure: f.lastRoundFailed, claims: make(chan claim), asked: map[*node]bool{}}
+		if !f.client.spawn(func() { f.run(r) }) {
 			f.mu.Unlock()
 			return nil, ErrClosed
 		}
@@ -79,24 +79,24 @@ func (f *finder) ask(ctx context.Context) (*round, error) {
 
 // claim is what a node answered.
 type claim struct {
-	node   *node
-	at     string
-	master string
-	err    error
+	node     *node
+	endpoint string
+	master   string
+	err      error
 }
 
 func (f *finder) run(r *round) {
 	ctx, cancel := context.WithTimeout(f.client.ctx, 2*f.client.cfg.DialTimeout)
 	defer cancel()
 	for r.master == nil && f.askNew(ctx, r) {
-		r.take(<-r.claims)
+		r.record(<-r.claims)
 	}
 	if r.master != nil {
-		f.client.directory.poll(r.master)
+		f.client.directory.startPolling(r.master)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.master, f.failed = r.master, r.master == nil
+	f.master, f.lastRoundFailed = r.master, r.master == nil
 	f.round = nil
 	close(r.done)
 }
@@ -108,7 +108,7 @@ func (f *finder) askNew(ctx context.Context, r *round) (wait bool) {
 	nodes, outside := f.client.directory.candidates()
 	for _, n := range nodes {
 		if _, asked := r.asked[n]; !asked && ctx.Err() == nil {
-			r.asked[n] = f.client.task(func() { f.askNode(ctx, r, n) })
+			r.asked[n] = f.client.spawn(func() { f.askNode(ctx, r, n) })
 		}
 	}
 	heard := slices.ContainsFunc(r.answered, func(n *node) bool { return !outside[n] })
@@ -120,8 +120,8 @@ func (f *finder) askNew(ctx context.Context, r *round) (wait bool) {
 func (f *finder) askNode(ctx context.Context, r *round, n *node) {
 	d := &f.client.directory
 	c := n.whoMaster(ctx)
-	if c.err == nil && c.master != n.name && (r.again || d.named(c.master) == nil) {
-		d.learn(ctx, n)
+	if c.err == nil && c.master != n.name && (r.afterFailure || d.named(c.master) == nil) {
+		d.fetchMembers(ctx, n)
 	}
 	select {
 	case r.claims <- c:
@@ -129,34 +129,34 @@ func (f *finder) askNode(ctx context.Context, r *round, n *node) {
 	}
 }
 
-// take notes what a node answered.
-func (r *round) take(c claim) {
+// record notes what a node answered.
+func (r *round) record(c claim) {
 	r.asked[c.node] = false
 	if c.err == nil {
 		r.answered = append(r.answered, c.node)
 	}
 	switch {
 	case c.err != nil:
-		r.failures = append(r.failures, Failure{c.at, c.err})
+		r.failures = append(r.failures, Failure{c.endpoint, c.err})
 	case c.master == c.node.name:
 		r.master = c.node
 	case c.master == "":
-		r.failures = append(r.failures, Failure{c.at, errNoMasterKnown})
+		r.failures = append(r.failures, Failure{c.endpoint, errNoMasterKnown})
 	default:
-		r.failures = append(r.failures, Failure{c.at, elsewhere(c.master)})
+		r.failures = append(r.failures, Failure{c.endpoint, otherMasterError(c.master)})
 	}
 }
 
 // whoMaster asks one node, on a connection that carries nothing else: no answer in time
 // breaks it, and behind a read that takes long there would be none.
 func (n *node) whoMaster(ctx context.Context) claim {
-	answer := claim{node: n, at: n.name}
-	c, err := n.takeIdle(ctx)
+	answer := claim{node: n, endpoint: n.name}
+	c, err := n.getIdle(ctx)
 	if err != nil {
 		answer.err = err
 		return answer
 	}
-	answer.at = c.at
+	answer.endpoint = c.endpoint
 	ctx, cancel := context.WithTimeout(ctx, n.client.cfg.DialTimeout)
 	defer cancel()
 	reply, _, err := c.do(ctx, wire.OpWhoMaster, wire.AppendCommand(nil, wire.OpWhoMaster))
@@ -176,7 +176,7 @@ func (n *node) whoMaster(ctx context.Context) claim {
 
 var errNoMasterKnown = errors.New("knows no master")
 
-// elsewhere is what a node says that names another one as the master.
-type elsewhere string
+// otherMasterError is what a node says that names another one as the master.
+type otherMasterError string
 
-func (e elsewhere) Error() string { return "says that the master is " + string(e) }
+func (e otherMasterError) Error() string { return "says that the master is " + string(e) }

@@ -87,13 +87,13 @@ func (m *Member) Addresses() []string {
 // Members returns what a node, or the master if node is "", knows of the members. The OCaml
 // Arakoon and older builds refuse it: ErrRefused, with command.CodeUserHookNotFound.
 func (c *Client) Members(ctx context.Context, node string) (*Membership, error) {
-	r := request{op: wire.OpUserHook, frame: membersRequest(), alone: true}
+	r := request{op: wire.OpUserHook, frame: membersRequest(), exclusive: true}
 	var reply wire.Reply
 	var err error
 	if node == "" {
 		reply, err = c.onMaster(ctx, r)
 	} else {
-		reply, err = c.on(ctx, node, r)
+		reply, err = c.onNode(ctx, node, r)
 	}
 	if err != nil {
 		return nil, err

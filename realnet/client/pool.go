@@ -13,11 +13,11 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// crowded is how many requests on each connection make a pool open another one.
-const crowded = 24
+// growThreshold is how many requests on each connection make a pool open another one.
+const growThreshold = 24
 
-// mostSlow is how often the patience with a slow read doubles.
-const mostSlow = 10
+// maxStallDoublings is how often the patience with a slow read doubles.
+const maxStallDoublings = 10
 
 // maxIdle is how many connections for calls that travel alone are kept.
 const maxIdle = 4
@@ -31,14 +31,14 @@ type node struct {
 	reads      pool
 	updates    pool
 
-	left     atomic.Bool               // it was a member, and is none
-	oldUntil atomic.Pointer[time.Time] // it isn't asked for the members before
+	removed          atomic.Bool               // it was a member, and is none
+	skipMembersUntil atomic.Pointer[time.Time] // it isn't asked for the members before
 
-	mu        sync.Mutex
-	addresses []string // the configured ones, then the cluster's; replaced, never changed
-	good      string   // the one that worked last
-	idle      []*conn  // for calls that travel alone
-	all       []*conn  // every one that has not ended
+	mu              sync.Mutex
+	addresses       []string // the configured ones, then the cluster's; replaced, never changed
+	lastGoodAddress string   // the one that worked last
+	idle            []*conn  // for calls that travel alone
+	conns           []*conn  // every one that has not ended
 }
 
 func newNode(c *Client, name string, configured []string) *node {
@@ -62,9 +62,9 @@ func (n *node) learnAddresses(learned []string) {
 // nextAddress gives up the address in use, if there is another one.
 func (n *node) nextAddress() {
 	n.mu.Lock()
-	was := n.good
-	n.good = n.addresses[(slices.Index(n.addresses, was)+1)%len(n.addresses)]
-	changed := n.good != was
+	was := n.lastGoodAddress
+	n.lastGoodAddress = n.addresses[(slices.Index(n.addresses, was)+1)%len(n.addresses)]
+	changed := n.lastGoodAddress != was
 	n.mu.Unlock()
 	if changed {
 		n.drain()
@@ -115,11 +115,11 @@ func (p *pool) pick() (*conn, *dialing) {
 	p.conns = slices.DeleteFunc(p.conns, func(c *conn) bool { return !c.usable() })
 	var best *conn
 	for _, c := range p.conns {
-		if best == nil || c.load.Load() < best.load.Load() {
+		if best == nil || c.pending.Load() < best.pending.Load() {
 			best = c
 		}
 	}
-	if p.dial == nil && (best == nil || best.load.Load() >= crowded && len(p.conns) < p.node.client.cfg.Connections) {
+	if p.dial == nil && (best == nil || best.pending.Load() >= growThreshold && len(p.conns) < p.node.client.cfg.Connections) {
 		p.open()
 	}
 	return best, p.dial
@@ -128,7 +128,7 @@ func (p *pool) pick() (*conn, *dialing) {
 // open starts an attempt to connect. The caller holds mu.
 func (p *pool) open() {
 	d := &dialing{done: make(chan struct{})}
-	started := p.node.client.task(func() {
+	started := p.node.client.spawn(func() {
 		c, err := p.node.connect(p.node.client.ctx, p.stall, p.node.client.cfg.StallTimeout)
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -144,9 +144,9 @@ func (p *pool) open() {
 	}
 }
 
-// alone sends a request on a connection that carries nothing else meanwhile.
-func (n *node) alone(ctx context.Context, op wire.Op, frame []byte) (wire.Reply, bool, error) {
-	c, err := n.takeIdle(ctx)
+// sendExclusive sends a request on a connection that carries nothing else meanwhile.
+func (n *node) sendExclusive(ctx context.Context, op wire.Op, frame []byte) (wire.Reply, bool, error) {
+	c, err := n.getIdle(ctx)
 	if err != nil {
 		return wire.Reply{}, false, err
 	}
@@ -155,19 +155,19 @@ func (n *node) alone(ctx context.Context, op wire.Op, frame []byte) (wire.Reply,
 	return reply, sent, err
 }
 
-// patiently sends a read that took the node too long before. Its connection is its own
+// resendSlowRead sends a read that took the node too long before. Its connection is its own
 // and may be silent for longer, twice as long each time.
-func (n *node) patiently(ctx context.Context, r *request) (wire.Reply, string, error) {
-	c, err := n.connect(ctx, stallBreaks, n.client.cfg.StallTimeout<<min(r.slow, mostSlow))
+func (n *node) resendSlowRead(ctx context.Context, r *request) (wire.Reply, string, error) {
+	c, err := n.connect(ctx, stallBreaks, n.client.cfg.StallTimeout<<min(r.stalls, maxStallDoublings))
 	if err != nil {
 		return wire.Reply{}, n.name, err
 	}
 	defer c.end(errRetired)
 	reply, _, err := c.do(ctx, r.op, r.frame)
-	return reply, c.at, err
+	return reply, c.endpoint, err
 }
 
-func (n *node) takeIdle(ctx context.Context) (*conn, error) {
+func (n *node) getIdle(ctx context.Context) (*conn, error) {
 	n.mu.Lock()
 	for len(n.idle) > 0 {
 		c := n.idle[len(n.idle)-1]
@@ -198,7 +198,7 @@ func (n *node) putIdle(c *conn, err error) {
 // connect tries the node's addresses in turn, the last good one first.
 func (n *node) connect(ctx context.Context, stall stallRule, quiet time.Duration) (*conn, error) {
 	n.mu.Lock()
-	addresses, good := n.addresses, max(slices.Index(n.addresses, n.good), 0)
+	addresses, good := n.addresses, max(slices.Index(n.addresses, n.lastGoodAddress), 0)
 	n.mu.Unlock()
 	var last error
 	for i := range addresses {
@@ -210,9 +210,9 @@ func (n *node) connect(ctx context.Context, stall stallRule, quiet time.Duration
 		}
 		c := newConn(nc, n.name+" ("+at+")", stall, quiet)
 		if stall == stallRetires {
-			c.stalled = func() { n.client.finder.forget(n) } // others may have a new master
+			c.onStall = func() { n.client.finder.forget(n) } // others may have a new master
 		}
-		if err := n.adopt(c, at); err != nil {
+		if err := n.startLoops(c, at); err != nil {
 			c.end(err)
 			return nil, err
 		}
@@ -221,27 +221,27 @@ func (n *node) connect(ctx context.Context, stall stallRule, quiet time.Duration
 	return nil, last
 }
 
-// adopt runs a connection until it ends.
-func (n *node) adopt(c *conn, at string) error {
+// startLoops runs a connection until it ends.
+func (n *node) startLoops(c *conn, at string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	first := wire.AppendPrologue(nil, n.client.cfg.Cluster)
-	if !n.client.task(func() { c.write(first) }) {
+	if !n.client.spawn(func() { c.writeLoop(first) }) {
 		return ErrClosed
 	}
 	release := context.AfterFunc(n.client.ctx, func() { c.end(ErrClosed) })
-	if !n.client.task(func() { c.read(); release(); n.forget(c) }) {
+	if !n.client.spawn(func() { c.readLoop(); release(); n.forget(c) }) {
 		return ErrClosed
 	}
-	n.good = at
-	n.all = append(n.all, c)
+	n.lastGoodAddress = at
+	n.conns = append(n.conns, c)
 	return nil
 }
 
 func (n *node) forget(c *conn) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.all = slices.DeleteFunc(n.all, func(o *conn) bool { return o == c })
+	n.conns = slices.DeleteFunc(n.conns, func(o *conn) bool { return o == c })
 }
 
 func (n *node) dialOne(ctx context.Context, address string) (net.Conn, error) {
@@ -267,7 +267,7 @@ func (n *node) dialOne(ctx context.Context, address string) (net.Conn, error) {
 // drain lets each connection end once it has its answers, and returns how many there were.
 func (n *node) drain() int {
 	n.mu.Lock()
-	all := slices.Clone(n.all)
+	all := slices.Clone(n.conns)
 	n.mu.Unlock()
 	for _, c := range all {
 		c.drain()

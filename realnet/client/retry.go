@@ -14,16 +14,16 @@ import (
 // The pauses between attempts: none, then doubling from the least to the most,
 // each with a jitter of half of it.
 const (
-	leastPause = 20 * time.Millisecond
-	mostPause  = time.Second
+	minBackoff = 20 * time.Millisecond
+	maxBackoff = time.Second
 )
 
-// pause waits before attempt number n (from 0), or until the call must end.
-func (c *Client) pause(ctx context.Context, n int) error {
+// backOff waits before attempt number n (from 0), or until the call must end.
+func (c *Client) backOff(ctx context.Context, n int) error {
 	if n == 0 {
 		return ctx.Err()
 	}
-	d := min(leastPause<<min(n-1, 10), mostPause)
+	d := min(minBackoff<<min(n-1, 10), maxBackoff)
 	d = d/2 + time.Duration(rand.Int64N(int64(d)))
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -39,29 +39,29 @@ func (c *Client) pause(ctx context.Context, n int) error {
 
 // request is one call's request, encoded.
 type request struct {
-	op     wire.Op
-	key    string
-	frame  []byte
-	update bool
-	alone  bool // its failure closes the connection: nothing else may travel with it
-	slow   int  // of a read: how often a node was silent for the stall time-out
+	op        wire.Op
+	key       string
+	frame     []byte
+	update    bool
+	exclusive bool // its failure closes the connection: nothing else may travel with it
+	stalls    int  // of a read: how often a node was silent for the stall time-out
 }
 
-// patience is how long a node may take for r; 0: as long as the context allows. What is
+// timeout is how long a node may take for r; 0: as long as the context allows. What is
 // large takes a slow link a while, and an order like a checkpoint the node.
-func (r *request) patience(answer time.Duration) time.Duration {
+func (r *request) timeout(answer time.Duration) time.Duration {
 	switch {
 	case r.update:
-		return answer + time.Duration(len(r.frame)/slowLink)*time.Second
-	case r.alone:
+		return answer + time.Duration(len(r.frame)/minBytesPerSecond)*time.Second
+	case r.exclusive:
 		return 20 * answer
 	default:
 		return 0 // a read goes elsewhere
 	}
 }
 
-// slowLink is how many bytes a second a link carries at least.
-const slowLink = 128 << 10
+// minBytesPerSecond is how many bytes a second a link carries at least.
+const minBytesPerSecond = 128 << 10
 
 // errSilent: the node may be frozen, or its machine gone.
 var errSilent = errors.New("the node doesn't answer")
@@ -69,7 +69,7 @@ var errSilent = errors.New("the node doesn't answer")
 // send sends r to a node and waits for the answer, but not for ever: nobody may tell this
 // end that the other one is gone.
 func (r *request) send(ctx context.Context, n *node) (reply wire.Reply, at string, sent bool, err error) {
-	patience := r.patience(n.client.cfg.AnswerTimeout)
+	patience := r.timeout(n.client.cfg.AnswerTimeout)
 	if patience == 0 {
 		return r.sendOn(ctx, n)
 	}
@@ -84,12 +84,12 @@ func (r *request) send(ctx context.Context, n *node) (reply wire.Reply, at strin
 
 // sendOn sends r on the connection that it belongs on.
 func (r *request) sendOn(ctx context.Context, n *node) (reply wire.Reply, at string, sent bool, err error) {
-	if r.alone {
-		reply, sent, err = n.alone(ctx, r.op, r.frame)
+	if r.exclusive {
+		reply, sent, err = n.sendExclusive(ctx, r.op, r.frame)
 		return reply, n.name, sent, err
 	}
-	if r.slow > 0 && !r.update {
-		reply, at, err = n.patiently(ctx, r)
+	if r.stalls > 0 && !r.update {
+		reply, at, err = n.resendSlowRead(ctx, r)
 		return reply, at, true, err
 	}
 	p := &n.reads
@@ -101,29 +101,29 @@ func (r *request) sendOn(ctx context.Context, n *node) (reply wire.Reply, at str
 		return reply, n.name, false, err
 	}
 	reply, sent, err = conn.do(ctx, r.op, r.frame)
-	return reply, conn.at, sent, err
+	return reply, conn.endpoint, sent, err
 }
 
-// noteSlow makes the next try more patient if the node said nothing for too long: it may
+// countStall makes the next try more patient if the node said nothing for too long: it may
 // be dead, or the read takes it longer than that.
-func (r *request) noteSlow(err error) {
+func (r *request) countStall(err error) {
 	if errors.Is(err, errStalled) {
-		r.slow++
+		r.stalls++
 	}
 }
 
 // onMaster sends r to the master, wherever it is, until it is answered, can't be
 // repeated, or the context ends.
 func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
-	s := story{op: r.op.String(), key: r.key}
+	s := attemptLog{op: r.op.String(), key: r.key}
 	why := ErrNoMaster // should the time run out now
 	for n := 0; ; n++ {
-		if err := c.pause(ctx, n/2); err != nil { // the first hint is followed at once
-			return wire.Reply{}, c.giveUp(&s, why, err)
+		if err := c.backOff(ctx, n/2); err != nil { // the first hint is followed at once
+			return wire.Reply{}, c.failCall(&s, why, err)
 		}
 		m, err := c.master(ctx, &s)
 		if err != nil {
-			return wire.Reply{}, c.giveUp(&s, why, err)
+			return wire.Reply{}, c.failCall(&s, why, err)
 		}
 		if m == nil {
 			why = ErrNoMaster
@@ -134,19 +134,19 @@ func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
 		switch {
 		case err == nil && reply.Err == nil:
 			return reply, nil
-		case err == nil && repeats(reply.Err.Code, r.update):
-			s.note(at, reply.Err)
-			c.follow(m, reply.Err)
+		case err == nil && mayRetry(reply.Err.Code, r.update):
+			s.recordFailure(at, reply.Err)
+			c.followRedirect(m, reply.Err)
 		case err == nil:
 			return reply, s.refused(at, reply.Err)
 		case sent && r.update:
 			if !errors.Is(err, errRetired) && ctx.Err() == nil {
 				c.finder.forget(m)
 			}
-			return reply, c.giveUp(&s, ErrOutcomeUnknown, fmt.Errorf("%s: %w", at, err))
+			return reply, c.failCall(&s, ErrOutcomeUnknown, fmt.Errorf("%s: %w", at, err))
 		default:
-			s.note(at, err)
-			r.noteSlow(err)
+			s.recordFailure(at, err)
+			r.countStall(err)
 			if sent { // a read that the master got: it is there, and slow
 				why = ErrUnavailable
 			}
@@ -157,9 +157,9 @@ func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
 	}
 }
 
-// repeats reports whether a request that was answered with code may be sent
+// mayRetry reports whether a request that was answered with code may be sent
 // again, here or elsewhere: the node did nothing, or it was a read.
-func repeats(code command.Code, update bool) bool {
+func mayRetry(code command.Code, update bool) bool {
 	switch code {
 	case command.CodeNotMaster, command.CodeMaxConnections:
 		return true
@@ -170,8 +170,8 @@ func repeats(code command.Code, update bool) bool {
 	}
 }
 
-// follow goes where a node that refused points to.
-func (c *Client) follow(from *node, e *command.Error) {
+// followRedirect goes where a node that refused points to.
+func (c *Client) followRedirect(from *node, e *command.Error) {
 	if e.Code == command.CodeMaxConnections {
 		return // too busy: the same node is asked again
 	}
@@ -183,7 +183,7 @@ func (c *Client) follow(from *node, e *command.Error) {
 
 // master returns the master as far as known, or asks for it once. Neither a node
 // nor an error: there is none now.
-func (c *Client) master(ctx context.Context, s *story) (*node, error) {
+func (c *Client) master(ctx context.Context, s *attemptLog) (*node, error) {
 	if m := c.finder.known(); m != nil {
 		return m, nil
 	}
@@ -192,7 +192,7 @@ func (c *Client) master(ctx context.Context, s *story) (*node, error) {
 		return nil, err
 	}
 	for _, f := range round.failures {
-		s.note(f.Endpoint, f.Err)
+		s.recordFailure(f.Endpoint, f.Err)
 	}
 	return round.master, nil
 }
@@ -200,31 +200,31 @@ func (c *Client) master(ctx context.Context, s *story) (*node, error) {
 // onAny sends a read to one node after another, the one that served last first.
 // Nodes that are not fresh enough are asked once each.
 func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
-	s := story{op: r.op.String(), key: r.key}
+	s := attemptLog{op: r.op.String(), key: r.key}
 	for n := 0; ; n++ {
-		if err := c.pause(ctx, n); err != nil {
-			return wire.Reply{}, c.giveUp(&s, ErrUnavailable, err)
+		if err := c.backOff(ctx, n); err != nil {
+			return wire.Reply{}, c.failCall(&s, ErrUnavailable, err)
 		}
 		var stale error
 		for nd := range c.localNodes {
 			s.attempts++
 			reply, at, _, err := r.send(ctx, nd)
 			if err == nil {
-				c.directory.poll(nd)
+				c.directory.startPolling(nd)
 			}
 			switch {
 			case err == nil && reply.Err == nil:
-				c.local.Store(nd)
+				c.localReadNode.Store(nd)
 				return reply, nil
 			case err == nil && reply.Err.Code == command.CodeInconsistentRead:
 				stale = s.refused(at, reply.Err)
-			case err == nil && !repeats(reply.Err.Code, false):
+			case err == nil && !mayRetry(reply.Err.Code, false):
 				return reply, s.refused(at, reply.Err)
 			case err == nil:
-				s.note(at, reply.Err)
+				s.recordFailure(at, reply.Err)
 			default:
-				s.note(at, err)
-				r.noteSlow(err)
+				s.recordFailure(at, err)
+				r.countStall(err)
 			}
 			if ctx.Err() != nil {
 				break
@@ -238,10 +238,10 @@ func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 
 // localNodes yields the nodes to ask for a read that needs no master.
 func (c *Client) localNodes(yield func(*node) bool) {
-	first := c.local.Load()
-	if first == nil || first.left.Load() {
-		c.local.CompareAndSwap(first, c.directory.readers()[0])
-		first = c.local.Load()
+	first := c.localReadNode.Load()
+	if first == nil || first.removed.Load() {
+		c.localReadNode.CompareAndSwap(first, c.directory.readers()[0])
+		first = c.localReadNode.Load()
 	}
 	if !yield(first) {
 		return
@@ -253,9 +253,9 @@ func (c *Client) localNodes(yield func(*node) bool) {
 	}
 }
 
-// on sends r to one node and nowhere else.
-func (c *Client) on(ctx context.Context, name string, r request) (wire.Reply, error) {
-	s := story{op: r.op.String()}
+// onNode sends r to one node and nowhere else.
+func (c *Client) onNode(ctx context.Context, name string, r request) (wire.Reply, error) {
+	s := attemptLog{op: r.op.String()}
 	n := c.directory.named(name)
 	if n == nil {
 		return wire.Reply{}, s.fail(ErrUnknownNode, fmt.Errorf("node %q", name))
@@ -270,14 +270,14 @@ func (c *Client) on(ctx context.Context, name string, r request) (wire.Reply, er
 			return reply, s.refused(at, reply.Err)
 		case errors.Is(err, errRetired) && s.attempts < 10:
 		default:
-			s.note(at, err)
-			return reply, c.giveUp(&s, ErrUnavailable, ctx.Err())
+			s.recordFailure(at, err)
+			return reply, c.failCall(&s, ErrUnavailable, ctx.Err())
 		}
 	}
 }
 
-// giveUp ends a call; one whose Client was closed says so.
-func (c *Client) giveUp(s *story, kind, cause error) error {
+// failCall ends a call; one whose Client was closed says so.
+func (c *Client) failCall(s *attemptLog, kind, cause error) error {
 	if c.ctx.Err() != nil {
 		if kind == ErrOutcomeUnknown {
 			return s.fail(kind, ErrClosed)

@@ -47,13 +47,13 @@ func (s Span) after(key string) Span {
 // page before.
 const (
 	firstPage = 16
-	mostPage  = 10_000
+	maxPage   = 10_000
 	pageBytes = 1 << 20
 )
 
 func nextPage(entries, size int) int32 {
 	n := pageBytes / max(size/entries, 1)
-	return int32(min(max(n, 1), mostPage, entries*8))
+	return int32(min(max(n, 1), maxPage, entries*8))
 }
 
 // Scan walks through the entries of a span, page by page. Each page is one read,
@@ -88,8 +88,8 @@ func (c *Client) Scan(ctx context.Context, span Span, opts ...ReadOption) iter.S
 	}
 }
 
-// forPage bounds the wait for a page.
-func (c *Client) forPage(ctx context.Context) (context.Context, context.CancelFunc) {
+// pageContext bounds the wait for a page.
+func (c *Client) pageContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	if c.cfg.PageTimeout <= 0 {
 		return ctx, func() {}
 	}
@@ -97,7 +97,7 @@ func (c *Client) forPage(ctx context.Context) (context.Context, context.CancelFu
 }
 
 func (c *Client) page(ctx context.Context, span Span, limit int32, opts []ReadOption) ([]Entry, error) {
-	ctx, cancel := c.forPage(ctx)
+	ctx, cancel := c.pageContext(ctx)
 	defer cancel()
 	if span.Reverse {
 		return c.RevRangeEntries(ctx, span.Last, span.First, limit, opts...)
@@ -120,7 +120,7 @@ func (c *Client) ScanKeys(ctx context.Context, span Span, opts ...ReadOption) it
 	return func(yield func(string, error) bool) {
 		limit := int32(firstPage)
 		for {
-			ctx, cancel := c.forPage(ctx)
+			ctx, cancel := c.pageContext(ctx)
 			keys, err := c.Range(ctx, span.First, span.Last, limit, opts...)
 			cancel()
 			if err != nil {

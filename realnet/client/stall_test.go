@@ -72,7 +72,7 @@ func TestAbandonAfterTheAnswer(t *testing.T) {
 	late, waits := &call{done: make(chan struct{})}, &call{done: make(chan struct{})}
 	require.NoError(t, c.enqueue(late))
 	require.NoError(t, c.enqueue(waits))
-	c.takeQueue(nil)
+	c.moveQueueToSent(nil)
 	require.True(t, c.deliver(late, wire.Reply{}))
 	require.True(t, c.abandon(late))
 	require.True(t, c.retire(), "somebody still waits for an answer")
@@ -84,7 +84,7 @@ func TestSlowNodeTakesLargeUpdates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := net.Pipe()
 		c := newConn(a, "n0", stallRetires, time.Hour)
-		go c.write(nil)
+		go c.writeLoop(nil)
 		got := 0
 		go func() { // 1 MiB a second
 			for {
@@ -107,7 +107,7 @@ func TestSlowNodeTakesLargeUpdates(t *testing.T) {
 }
 
 // Entries that are much larger than those before them come in smaller pages.
-func TestScanMakesDoWithLess(t *testing.T) {
+func TestScanShrinksAPageThatIsRefused(t *testing.T) {
 	nodes := newCluster(t, "n0")
 	c := nodes.client()
 	ctx := within(t, 8*time.Second)

@@ -32,12 +32,12 @@ type Hello struct {
 
 // AppendHello appends a hello as it goes over the connection.
 func AppendHello(dst []byte, h Hello) []byte {
-	return appendFramed(dst, appendShort(appendShort(appendShort([]byte{h.Oldest, h.Newest}, h.Cluster), h.From), h.To))
+	return appendFramed(dst, appendString16(appendString16(appendString16([]byte{h.Oldest, h.Newest}, h.Cluster), h.From), h.To))
 }
 
 // AppendWelcome appends the answer to a hello.
 func AppendWelcome(dst []byte, version byte, reason string) []byte {
-	return appendFramed(dst, appendShort([]byte{version}, reason))
+	return appendFramed(dst, appendString16([]byte{version}, reason))
 }
 
 func appendFramed(dst, msg []byte) []byte {
@@ -48,12 +48,12 @@ func appendFramed(dst, msg []byte) []byte {
 	return dst
 }
 
-func appendShort(dst []byte, s string) []byte {
+func appendString16(dst []byte, s string) []byte {
 	dst = binary.LittleEndian.AppendUint16(dst, uint16(len(s)))
 	return append(dst, s...)
 }
 
-func cutShort(b []byte) (s string, rest []byte, ok bool) {
+func cutString16(b []byte) (s string, rest []byte, ok bool) {
 	if len(b) < 2 {
 		return "", nil, false
 	}
@@ -72,7 +72,7 @@ func DecodeHello(b []byte) (h Hello, err error) {
 	h.Oldest, h.Newest, b = b[0], b[1], b[2:]
 	for _, field := range []*string{&h.Cluster, &h.From, &h.To} {
 		var ok bool
-		if *field, b, ok = cutShort(b); !ok || len(*field) > MaxName {
+		if *field, b, ok = cutString16(b); !ok || len(*field) > MaxName {
 			return h, ErrMalformed
 		}
 	}
@@ -87,7 +87,7 @@ func DecodeWelcome(b []byte) (version byte, reason string, err error) {
 	if len(b) < 1 {
 		return 0, "", ErrMalformed
 	}
-	reason, rest, ok := cutShort(b[1:])
+	reason, rest, ok := cutString16(b[1:])
 	if !ok || len(rest) != 0 {
 		return 0, "", ErrMalformed
 	}

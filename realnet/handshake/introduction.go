@@ -70,7 +70,7 @@ func (in *Introduction) Signed(h Hello, cluster, own core.Incarnation) bool {
 
 // AppendIntroduction appends an introduction as it goes over the connection.
 func AppendIntroduction(dst []byte, in Introduction) []byte {
-	return appendFramed(dst, appendShort(slices.Concat([]byte{byte(in.Refusal)}, in.Disk[:], in.Proof[:]), in.Address))
+	return appendFramed(dst, appendString16(slices.Concat([]byte{byte(in.Refusal)}, in.Disk[:], in.Proof[:]), in.Address))
 }
 
 // ReadIntroduction reads an introduction, and not a byte more.
@@ -83,7 +83,7 @@ func ReadIntroduction(src io.Reader) (in Introduction, err error) {
 	if len(b) < fixed {
 		return in, ErrMalformed
 	}
-	text, rest, ok := cutShort(b[fixed:])
+	text, rest, ok := cutString16(b[fixed:])
 	if _, err := address.Parse(text); err != nil || !ok || len(rest) != 0 {
 		return in, ErrMalformed
 	}

@@ -25,7 +25,7 @@ func (l *loader) checkEncryption(place Place, s *Section) {
 		if !strings.HasPrefix(e.Key, "tls") || slices.Contains([]string{"tls_version", "tls_cipher_list"}, e.Key) {
 			continue
 		}
-		if o := find(place, e.Key); o == nil || !asksForNothing(o, e.Value) {
+		if o := findOption(place, e.Key); o == nil || !matchesBehaviour(o, e.Value) {
 			l.fail(e.Line, ExitConfig, fmt.Sprintf("%s in [%s] asks for encrypted connections, which this version doesn't have", e.Key, s.Name),
 				"if everything may travel in clear text, add clear_text = true to [global]; else keep the ports in a tunnel, and say the same")
 		}

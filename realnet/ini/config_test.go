@@ -136,7 +136,7 @@ func TestLoadRefusesWhatArakoonRefuses(t *testing.T) {
 	}
 }
 
-func TestWhatHasNoEffectIsSaid(t *testing.T) {
+func TestOptionsWithoutEffectGetAWarning(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"misspelt key", "cleint_port = 3", "cleint_port in [b] is unknown and has no effect (did you mean client_port?)"},
 		{"unlike anything", "frobnicate = 3", "frobnicate in [b] is unknown and has no effect"},

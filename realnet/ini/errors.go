@@ -19,7 +19,7 @@ type Error struct {
 }
 
 func (e *Error) Error() string {
-	text := place(e.File, e.Line) + clip(e.Cause)
+	text := positionPrefix(e.File, e.Line) + clip(e.Cause)
 	if e.Next != "" {
 		text += "; " + clip(e.Next)
 	}
@@ -45,9 +45,9 @@ type Warning struct {
 	Text string
 }
 
-func (w Warning) String() string { return place(w.File, w.Line) + clip(w.Text) }
+func (w Warning) String() string { return positionPrefix(w.File, w.Line) + clip(w.Text) }
 
-func place(file string, line int) string {
+func positionPrefix(file string, line int) string {
 	if line == 0 {
 		return file + ": "
 	}

@@ -20,7 +20,7 @@ func (l *loader) lint(cfg *Config) {
 		}
 		place, known := places[s.Name]
 		if !known {
-			l.strangeSection(cfg, l.file.Sections[i])
+			l.warnUnknownSection(cfg, l.file.Sections[i])
 			continue
 		}
 		l.lintSection(place, s)
@@ -66,7 +66,7 @@ func (l *loader) places(cfg *Config) map[string]Place {
 	return places
 }
 
-func (l *loader) strangeSection(cfg *Config, s *Section) {
+func (l *loader) warnUnknownSection(cfg *Config, s *Section) {
 	hint := ""
 	if near := nearest(s.Name, append(cfg.Names(), "global", "nursery")); near != "" {
 		hint = fmt.Sprintf(" (did you mean %s?)", near)
@@ -80,32 +80,32 @@ func (l *loader) lintSection(place Place, s *Section) {
 			l.warn(e.Line, "%s comes again later in [%s]: only the last one counts", e.Key, s.Name)
 			continue
 		}
-		o := find(place, e.Key)
+		o := findOption(place, e.Key)
 		switch {
 		case o == nil:
-			l.unknown(place, s, e)
-		case o.Effect == Inert && !l.client && !asksForNothing(o, e.Value):
+			l.warnUnknownKey(place, s, e)
+		case o.Effect == Inert && !l.client && !matchesBehaviour(o, e.Value):
 			l.warn(e.Line, "%s in [%s] is accepted, without effect: %s", e.Key, s.Name, strings.ReplaceAll(o.Meaning, "`", ""))
 		}
 	}
 }
 
-// unknown names the nearest key of this kind of section, or the section where
+// warnUnknownKey names the nearest key of this kind of section, or the section where
 // the key belongs.
-func (l *loader) unknown(place Place, s *Section, e Entry) {
+func (l *loader) warnUnknownKey(place Place, s *Section, e Entry) {
 	hint := ""
 	if near := nearest(e.Key, keysOf(place)); near != "" {
 		hint = fmt.Sprintf(" (did you mean %s?)", near)
-	} else if place == PlaceNode && find(PlaceGlobal, e.Key) != nil {
+	} else if place == PlaceNode && findOption(PlaceGlobal, e.Key) != nil {
 		hint = " (it belongs into [global])"
-	} else if place == PlaceGlobal && find(PlaceNode, e.Key) != nil {
+	} else if place == PlaceGlobal && findOption(PlaceNode, e.Key) != nil {
 		hint = " (it belongs into a node's section)"
 	}
 	l.warn(e.Line, "%s in [%s] is unknown and has no effect%s", e.Key, s.Name, hint)
 }
 
-// asksForNothing reports whether an inert option asks for what happens anyway.
-func asksForNothing(o *Option, value string) bool {
+// matchesBehaviour reports whether an inert option asks for what happens anyway.
+func matchesBehaviour(o *Option, value string) bool {
 	v, _ := parseString(value)
 	if o.Type == TypeInt && o.AsIs != "" {
 		want, _, _ := parseInt(o.AsIs)
@@ -125,7 +125,7 @@ func (l *loader) checkValues(cfg *Config) {
 			continue
 		}
 		for _, e := range s.Entries {
-			if o := find(place, e.Key); o != nil && o.Effect == Inert {
+			if o := findOption(place, e.Key); o != nil && o.Effect == Inert {
 				l.checkValue(o, e)
 			}
 		}

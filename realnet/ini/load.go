@@ -17,8 +17,8 @@ func Load(location string) (*Config, []Warning, error) {
 		return nil, nil, err
 	}
 	l := loader{file: f}
-	cfg, err := l.server()
-	return cfg, l.sorted(), err
+	cfg, err := l.serverConfig()
+	return cfg, l.sortedWarnings(), err
 }
 
 // LoadClient reads what clients need: the cluster's id, and the nodes' names,
@@ -31,7 +31,7 @@ func LoadClient(location string) (*Config, []Warning, error) {
 	}
 	l := loader{file: f, client: true}
 	cfg, err := l.clientConfig()
-	return cfg, l.sorted(), err
+	return cfg, l.sortedWarnings(), err
 }
 
 // LocalPath turns what -config takes into a path.
@@ -79,7 +79,7 @@ type loader struct {
 	err      error
 }
 
-func (l *loader) sorted() []Warning {
+func (l *loader) sortedWarnings() []Warning {
 	sortWarnings(l.warnings)
 	return l.warnings
 }

@@ -157,8 +157,8 @@ var Options = []Option{
 	{Place: PlaceNursery, Key: "cluster", Type: TypeList, Effect: Inert, Meaning: "there is no nursery"},
 }
 
-// find returns the line of the table.
-func find(place Place, key string) *Option {
+// findOption returns the line of the table.
+func findOption(place Place, key string) *Option {
 	for i := range Options {
 		if o := &Options[i]; o.Place == place && o.Key == key {
 			return o

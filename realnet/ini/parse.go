@@ -79,36 +79,36 @@ func Parse(r io.Reader, name string) (*File, error) {
 	return p.file, nil
 }
 
-// numbered is a line that exists, with its number in the file.
-type numbered struct {
+// numberedLine is a line that exists, with its number in the file.
+type numberedLine struct {
 	text string
 	n    int
 }
 
 // splitLines drops comments before anything else looks at the text, so that a
 // comment may stand inside a continued value.
-func splitLines(text string) []numbered {
-	var lines []numbered
+func splitLines(text string) []numberedLine {
+	var lines []numberedLine
 	n := 0
 	for line := range strings.SplitSeq(text, "\n") {
 		n++
 		if !strings.HasPrefix(line, "#") {
-			lines = append(lines, numbered{line, n})
+			lines = append(lines, numberedLine{line, n})
 		}
 	}
 	return lines
 }
 
 type parser struct {
-	file  *File
-	lines []numbered
-	at    int
+	file     *File
+	lines    []numberedLine
+	nextLine int
 }
 
 func (p *parser) run() error {
-	for p.at < len(p.lines) {
-		line := p.lines[p.at]
-		p.at++
+	for p.nextLine < len(p.lines) {
+		line := p.lines[p.nextLine]
+		p.nextLine++
 		if err := p.printable(line); err != nil {
 			return err
 		}
@@ -125,7 +125,7 @@ func (p *parser) run() error {
 	return nil
 }
 
-func (p *parser) line(line numbered) error {
+func (p *parser) line(line numberedLine) error {
 	trimmed := strings.Trim(line.text, " \t")
 	switch {
 	case trimmed == "":
@@ -141,7 +141,7 @@ func (p *parser) line(line numbered) error {
 	}
 }
 
-func (p *parser) section(line numbered, trimmed string) error {
+func (p *parser) section(line numberedLine, trimmed string) error {
 	if err := p.endSection(); err != nil {
 		return err
 	}
@@ -167,7 +167,7 @@ func (p *parser) endSection() error {
 		Next: "give it an entry or remove it", Code: ExitSyntax}
 }
 
-func (p *parser) entry(line numbered) error {
+func (p *parser) entry(line numberedLine) error {
 	left, value, found := strings.Cut(line.text, "=")
 	key := strings.Trim(left, " \t")
 	switch {
@@ -189,14 +189,14 @@ func (p *parser) entry(line numbered) error {
 
 // continued joins the lines that a backslash at the end asks for.
 func (p *parser) continued(value string) (string, error) {
-	if !strings.HasSuffix(value, `\`) || p.at >= len(p.lines) {
+	if !strings.HasSuffix(value, `\`) || p.nextLine >= len(p.lines) {
 		return value, nil
 	}
 	var b strings.Builder
-	for strings.HasSuffix(value, `\`) && p.at < len(p.lines) {
+	for strings.HasSuffix(value, `\`) && p.nextLine < len(p.lines) {
 		b.WriteString(strings.TrimSuffix(value, `\`))
-		next := p.lines[p.at]
-		p.at++
+		next := p.lines[p.nextLine]
+		p.nextLine++
 		if err := p.printable(next); err != nil {
 			return "", err
 		}
@@ -207,7 +207,7 @@ func (p *parser) continued(value string) (string, error) {
 }
 
 // printable refuses what the dialect doesn't know.
-func (p *parser) printable(line numbered) error {
+func (p *parser) printable(line numberedLine) error {
 	for i := 0; i < len(line.text); i++ {
 		switch c := line.text[i]; {
 		case c == '\r':
@@ -219,7 +219,7 @@ func (p *parser) printable(line numbered) error {
 	return nil
 }
 
-func (p *parser) fail(line numbered, cause, next string) error {
+func (p *parser) fail(line numberedLine, cause, next string) error {
 	return &Error{File: p.file.Name, Line: line.n, Cause: cause, Next: next, Code: ExitSyntax}
 }
 

@@ -164,7 +164,7 @@ func FuzzINI(f *testing.F) {
 		require.NoError(t, err)
 		require.Equal(t, strip(parsed), strip(again))
 		l := loader{file: parsed}
-		cfg, err := l.server()
+		cfg, err := l.serverConfig()
 		require.True(t, (cfg == nil) == (err != nil))
 	})
 }

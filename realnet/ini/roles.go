@@ -75,12 +75,12 @@ func (l *loader) roles(cfg *Config, global *Section) {
 		l.warn(l.line(global, "readonly"), "readonly has no effect beside a master option, as in Arakoon: updates are NOT refused")
 		cfg.ReadOnly = false
 	}
-	l.leaders(cfg, global)
+	l.checkElectable(cfg, global)
 	l.quorumRule(cfg, global)
 }
 
-// leaders refuses a configuration in which nobody may lead.
-func (l *loader) leaders(cfg *Config, global *Section) {
+// checkElectable refuses a configuration in which nobody may lead.
+func (l *loader) checkElectable(cfg *Config, global *Section) {
 	full := 0
 	for i := range cfg.Nodes {
 		n := &cfg.Nodes[i]

@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// server builds the whole configuration.
-func (l *loader) server() (*Config, error) {
+// serverConfig builds the whole configuration.
+func (l *loader) serverConfig() (*Config, error) {
 	cfg, global := l.global()
 	if l.err != nil {
 		return nil, l.err
@@ -239,7 +239,7 @@ func (l *loader) checkAddresses(cfg *Config) {
 // machines are names of the machine on which the node listens at ip, as far as they are
 // needed to tell two listeners apart.
 func (n *Node) machines(ip string) []string {
-	if !onEach(ip) || slices.ContainsFunc(n.IPs, onEach) {
+	if !onEveryMachine(ip) || slices.ContainsFunc(n.IPs, onEveryMachine) {
 		return []string{""}
 	}
 	var names []string
@@ -249,8 +249,8 @@ func (n *Node) machines(ip string) []string {
 	return names
 }
 
-// onEach reports whether every machine has the address.
-func onEach(ip string) bool {
+// onEveryMachine reports whether every machine has the address.
+func onEveryMachine(ip string) bool {
 	a, err := netip.ParseAddr(ip)
 	return isLoopback(ip) || err == nil && a.IsUnspecified()
 }

@@ -6,9 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// leastLimits are the limits of a process with which a node can start. Below them it would run
+// minLimits are the limits of a process with which a node can start. Below them it would run
 // at first, and end when others connect or when it has data.
-var leastLimits = []struct {
+var minLimits = []struct {
 	resource int
 	least    uint64
 	what     string
@@ -20,7 +20,7 @@ var leastLimits = []struct {
 
 // RaiseLimits takes all that the system allows this process. The error names what is too little.
 func RaiseLimits() error {
-	for _, l := range leastLimits {
+	for _, l := range minLimits {
 		var r unix.Rlimit
 		if unix.Getrlimit(l.resource, &r) != nil {
 			continue // then there is nothing to go by

@@ -18,9 +18,9 @@ import (
 // Disk is a directory of the file system. Its methods may be called from several
 // goroutines.
 type Disk struct {
-	root   string
-	room   atomic.Pointer[Room]
-	places places
+	root      string
+	space     atomic.Pointer[Room]
+	openFiles openFiles
 }
 
 // New returns the disk under root, a directory that it makes if it is absent.
@@ -103,11 +103,11 @@ func (d *Disk) open(p string, flags int) (disk.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := d.places.open(full, flags)
+	f, err := d.openFiles.open(full, flags)
 	if err != nil {
 		return nil, translated(err)
 	}
-	return &file{f: f, places: &d.places}, nil
+	return &file{f: f, openFiles: &d.openFiles}, nil
 }
 
 // Rename implements disk.Disk.
@@ -123,7 +123,7 @@ func (d *Disk) Rename(oldPath, newPath string) error {
 	if path.Dir(oldPath) != path.Dir(newPath) {
 		return fmt.Errorf("%w: rename from %s to %s moves between directories", disk.ErrPath, oldPath, newPath)
 	}
-	return translated(d.places.rename(from, to))
+	return translated(d.openFiles.rename(from, to))
 }
 
 // Remove implements disk.Disk.
@@ -132,7 +132,7 @@ func (d *Disk) Remove(p string) error {
 	if err != nil {
 		return err
 	}
-	if err := d.places.remove(full, unix.Unlink); err != nil { // os.Remove would take a directory too
+	if err := d.openFiles.remove(full, unix.Unlink); err != nil { // os.Remove would take a directory too
 		return translated(&os.PathError{Op: "remove", Path: full, Err: err})
 	}
 	return nil
@@ -207,9 +207,9 @@ func syncDir(p string) error {
 	return err
 }
 
-// leastFiles is how many files there must be room for: the log can't go over to its next one
+// minFreeInodes is how many files there must be room for: the log can't go over to its next one
 // without any, however many bytes are free.
-const leastFiles = 16
+const minFreeInodes = 16
 
 // Free implements disk.Disk: what the file system leaves to ordinary users. One that has
 // (nearly) no inodes left is full. Those that tell no number of them make them as they need.
@@ -220,10 +220,10 @@ func (d *Disk) Free() (uint64, error) {
 	}
 	block := uint64(st.Bsize)
 	free := uint64(st.Bavail) * block
-	if st.Files > 0 && st.Ffree < leastFiles {
+	if st.Files > 0 && st.Ffree < minFreeInodes {
 		free = 0
 	}
-	d.room.Store(&Room{Free: free, Size: (st.Blocks - st.Bfree + st.Bavail) * block, Lost: d.places.lost()})
+	d.space.Store(&Room{Free: free, Size: (st.Blocks - st.Bfree + st.Bavail) * block, Lost: d.openFiles.firstMissing()})
 	return d.Room().Free, nil
 }
 
@@ -235,7 +235,7 @@ type Room struct {
 
 // Room is what the last call of Free saw; zero: there was none. It never waits.
 func (d *Disk) Room() Room {
-	if r := d.room.Load(); r != nil {
+	if r := d.space.Load(); r != nil {
 		return *r
 	}
 	return Room{}
@@ -243,12 +243,12 @@ func (d *Disk) Room() Room {
 
 // file is an open file.
 type file struct {
-	f      *os.File
-	places *places
-	// failed is the first error of a sync. The kernel may forget it and call the
+	f         *os.File
+	openFiles *openFiles
+	// syncErr is the first error of a sync. The kernel may forget it and call the
 	// next one a success; this handle doesn't.
-	failed error
-	closed bool
+	syncErr error
+	closed  bool
 }
 
 // ReadAt implements disk.File.
@@ -284,14 +284,14 @@ func (f *file) Sync() error {
 	if f.closed {
 		return fmt.Errorf("%w: %s", disk.ErrClosed, f.f.Name())
 	}
-	if f.failed == nil {
-		f.failed = translated(syncData(f.f))
+	if f.syncErr == nil {
+		f.syncErr = translated(syncData(f.f))
 	}
-	return f.failed
+	return f.syncErr
 }
 
 // Close implements disk.File.
 func (f *file) Close() error {
 	f.closed = true
-	return translated(f.places.close(f.f))
+	return translated(f.openFiles.close(f.f))
 }

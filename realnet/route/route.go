@@ -50,18 +50,18 @@ type Caller struct {
 
 // Table is the state of the choice for one peer. It is not safe for concurrent use.
 type Table struct {
-	known   Known
-	grace   time.Duration
-	callers []*Caller
-	link    *Link
-	lostAt  time.Time       // when the last link ended
-	missed  map[string]bool // known addresses at which the voter wasn't found since
+	known       Known
+	grace       time.Duration
+	callers     []*Caller
+	link        *Link
+	linkEndedAt time.Time       // when the last link ended
+	missed      map[string]bool // known addresses at which the voter wasn't found since
 }
 
 // New returns a table without a link. A member must be away for grace before a claim counts: one
 // that merely restarts must not open the door to a stranger.
 func New(now time.Time, grace time.Duration) *Table {
-	return &Table{grace: grace, lostAt: now, missed: map[string]bool{}}
+	return &Table{grace: grace, linkEndedAt: now, missed: map[string]bool{}}
 }
 
 // Learn takes in what is known now.
@@ -77,19 +77,19 @@ func (t *Table) Link() *Link { return t.link }
 
 // Candidates lists the addresses of a source that are worth dialling now.
 func (t *Table) Candidates(s Source, now time.Time) []string {
-	if !t.open(s, now) {
+	if !t.mayImprove(s, now) {
 		return nil
 	}
 	return slices.DeleteFunc(t.addresses(s), func(a string) bool {
-		return t.source(a) < min(s, Proven) || t.link != nil && t.link.Dialled == a
+		return t.originOf(a) < min(s, Proven) || t.link != nil && t.link.Dialled == a
 	})
 }
 
-// open says whether a source may give a better link than there is.
-func (t *Table) open(s Source, now time.Time) bool {
+// mayImprove says whether a source may give a better link than there is.
+func (t *Table) mayImprove(s Source, now time.Time) bool {
 	switch {
-	case t.link != nil && t.right(t.link.Disk):
-		return s < t.source(t.link.Dialled)
+	case t.link != nil && t.mayBeVoter(t.link.Disk):
+		return s < t.originOf(t.link.Dialled)
 	case s <= Log:
 		return true
 	case s == Proven:
@@ -101,12 +101,12 @@ func (t *Table) open(s Source, now time.Time) bool {
 
 // away says that nothing shows the peer to be alive, for long enough.
 func (t *Table) away(now time.Time) bool {
-	return !t.calls() && (t.link == nil || t.retired(t.link.Disk)) && now.Sub(t.lostAt) >= t.grace
+	return !t.hasInboundVoter() && (t.link == nil || t.retired(t.link.Disk)) && now.Sub(t.linkEndedAt) >= t.grace
 }
 
-// calls says that the voter has a connection to this node.
-func (t *Table) calls() bool {
-	return slices.ContainsFunc(t.callers, func(c *Caller) bool { return c.Proven && t.right(c.Disk) })
+// hasInboundVoter says that the voter has a connection to this node.
+func (t *Table) hasInboundVoter() bool {
+	return slices.ContainsFunc(t.callers, func(c *Caller) bool { return c.Proven && t.mayBeVoter(c.Disk) })
 }
 
 func (t *Table) addresses(s Source) (all []string) {
@@ -121,8 +121,8 @@ func (t *Table) addresses(s Source) (all []string) {
 	return all
 }
 
-// source is the best source that has an address; Proven for all that were announced.
-func (t *Table) source(addr string) Source {
+// originOf is the best source that has an address; Proven for all that were announced.
+func (t *Table) originOf(addr string) Source {
 	switch {
 	case slices.Contains(t.known.File, addr):
 		return File
@@ -133,13 +133,13 @@ func (t *Table) source(addr string) Source {
 	}
 }
 
-// right says that a disk is the voter's, or that nobody can tell.
-func (t *Table) right(disk handshake.Fingerprint) bool {
+// mayBeVoter says that a disk is the voter's, or that nobody can tell.
+func (t *Table) mayBeVoter(disk handshake.Fingerprint) bool {
 	return disk == t.known.Voter || disk.IsZero() || t.known.Voter.IsZero()
 }
 
 func (t *Table) retired(disk handshake.Fingerprint) bool {
-	return !t.right(disk) && slices.Contains(t.known.Retired, disk)
+	return !t.mayBeVoter(disk) && slices.Contains(t.known.Retired, disk)
 }
 
 // missedAt says that the voter was looked for at all these addresses. It is asked while the link, if
@@ -152,7 +152,7 @@ func (t *Table) missedAt(lists ...[]string) bool {
 
 // Miss notes that the voter wasn't found at an address.
 func (t *Table) Miss(addr string) {
-	if t.source(addr) <= Log {
+	if t.originOf(addr) <= Log {
 		t.missed[addr] = true
 	}
 }
@@ -160,13 +160,13 @@ func (t *Table) Miss(addr string) {
 // Offer makes l the link if it is better than the present one, and reports whether it did. The voter
 // may have come back while l was dialled, so the source is asked about again.
 func (t *Table) Offer(l *Link, s Source, now time.Time) bool {
-	if !t.right(l.Disk) {
+	if !t.mayBeVoter(l.Disk) {
 		t.Miss(l.Dialled)
-		if t.calls() || !t.missedAt(t.known.File, t.known.Log) {
+		if t.hasInboundVoter() || !t.missedAt(t.known.File, t.known.Log) {
 			return false
 		}
 	}
-	if !t.open(s, now) || t.link != nil && !t.better(l, t.link) {
+	if !t.mayImprove(s, now) || t.link != nil && !t.better(l, t.link) {
 		return false
 	}
 	t.link = l
@@ -175,7 +175,7 @@ func (t *Table) Offer(l *Link, s Source, now time.Time) bool {
 
 func (t *Table) better(a, b *Link) bool {
 	if a.Disk == b.Disk || t.rank(a) == t.rank(b) {
-		return t.source(a.Dialled) < t.source(b.Dialled)
+		return t.originOf(a.Dialled) < t.originOf(b.Dialled)
 	}
 	return t.rank(a) < t.rank(b)
 }
@@ -183,7 +183,7 @@ func (t *Table) better(a, b *Link) bool {
 // rank orders disks: the voter's, a new one in the voter's machine, any other, a replaced one.
 func (t *Table) rank(l *Link) int {
 	switch {
-	case t.right(l.Disk):
+	case t.mayBeVoter(l.Disk):
 		return 0
 	case t.retired(l.Disk):
 		return 3
@@ -199,7 +199,7 @@ func (t *Table) Lose(l *Link, now time.Time) bool {
 	if t.link != l {
 		return false
 	}
-	t.link, t.lostAt = nil, now
+	t.link, t.linkEndedAt = nil, now
 	clear(t.missed)
 	return true
 }
@@ -212,7 +212,7 @@ func (t *Table) Judge(c *Caller) handshake.Refusal {
 		return handshake.Accepted
 	case t.retired(c.Disk):
 		return handshake.Replaced
-	case t.retired(l.Disk) || !t.right(l.Disk) && t.right(c.Disk): // it may announce a better link
+	case t.retired(l.Disk) || !t.mayBeVoter(l.Disk) && t.mayBeVoter(c.Disk): // it may announce a better link
 		return handshake.Accepted
 	default:
 		return handshake.NameInUse

@@ -59,41 +59,41 @@ func appendConsistency(b []byte, c Consistency) []byte {
 	return b
 }
 
-// cursor reads the fields of a command that a Scanner has found complete, so it
+// requestReader reads the fields of a command that a Scanner has found complete, so it
 // checks nothing again. What it returns are slices of the command.
-type cursor struct{ b []byte }
+type requestReader struct{ b []byte }
 
-func (c *cursor) int32() int32 {
+func (c *requestReader) int32() int32 {
 	v := int32(binary.LittleEndian.Uint32(c.b))
 	c.b = c.b[4:]
 	return v
 }
 
-func (c *cursor) byte() byte {
+func (c *requestReader) byte() byte {
 	v := c.b[0]
 	c.b = c.b[1:]
 	return v
 }
 
-func (c *cursor) bool() bool { return c.byte() == 1 }
+func (c *requestReader) bool() bool { return c.byte() == 1 }
 
-func (c *cursor) string() []byte {
+func (c *requestReader) string() []byte {
 	n := c.int32()
 	s := c.b[:n:n]
 	c.b = c.b[n:]
 	return s
 }
 
-func (c *cursor) text() string { return string(c.string()) }
+func (c *requestReader) text() string { return string(c.string()) }
 
-func (c *cursor) option() command.Option {
+func (c *requestReader) option() command.Option {
 	if !c.bool() {
 		return command.None
 	}
 	return command.Some(c.string())
 }
 
-func (c *cursor) bound() command.Bound {
+func (c *requestReader) bound() command.Bound {
 	var e command.Bound
 	if e.Some = c.bool(); e.Some {
 		e.Key = c.text()
@@ -102,7 +102,7 @@ func (c *cursor) bound() command.Bound {
 	return e
 }
 
-func (c *cursor) texts() []string {
+func (c *requestReader) texts() []string {
 	list := make([]string, c.int32())
 	for i := range list {
 		list[i] = c.text()
@@ -110,7 +110,7 @@ func (c *cursor) texts() []string {
 	return list
 }
 
-func (c *cursor) consistency() Consistency {
+func (c *requestReader) consistency() Consistency {
 	k := Consistency{Strictness: Strictness(c.byte())}
 	if k.Strictness == AtLeast {
 		k.Stamp = int64(binary.LittleEndian.Uint64(c.b))

@@ -201,7 +201,7 @@ func TestMalformedReplies(t *testing.T) {
 }
 
 // A length that promises a gigabyte costs no more than what comes.
-func TestRepliesCostWhatArrives(t *testing.T) {
+func TestRepliesAllocateOnlyForBytesThatArrive(t *testing.T) {
 	in := unhex(t, "00000000ffffff0f")
 	in = append(in, make([]byte, 100)...)
 	var before, after runtime.MemStats

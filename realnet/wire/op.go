@@ -98,11 +98,11 @@ const (
 type layout struct {
 	name   string
 	served bool
-	// told: a malformed field is answered with an error before the connection
+	// answersMalformed: a malformed field is answered with an error before the connection
 	// closes; else it closes without a word. (The original parses some commands
 	// inside its error handler and some outside.)
-	told   bool
-	fields []field
+	answersMalformed bool
+	fields           []field
 }
 
 var rangeFields = []field{fieldConsistency, fieldOption, fieldBool, fieldOption, fieldBool, fieldInt32}

@@ -29,7 +29,7 @@ func ReadPrologue(b []byte, cluster string) (int, error) {
 		return 0, ErrShort
 	}
 	if magic := binary.LittleEndian.Uint32(b); magic != Magic {
-		return 0, foreign(b, magic)
+		return 0, foreignProtocolError(b, magic)
 	}
 	if len(b) < 8 {
 		return 0, ErrShort
@@ -59,8 +59,8 @@ const httpHint = "This is the client port of an Arakoon node. It speaks the Arak
 
 var httpWords = []string{"GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI "}
 
-// foreign names the protocol that begins with b, if it is a known one.
-func foreign(b []byte, magic uint32) *ProtocolError {
+// foreignProtocolError names the protocol that begins with b, if it is a known one.
+func foreignProtocolError(b []byte, magic uint32) *ProtocolError {
 	for _, w := range httpWords {
 		if bytes.HasPrefix(b, []byte(w)) {
 			return &ProtocolError{

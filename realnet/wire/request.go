@@ -17,7 +17,7 @@ type Request struct {
 // DecodeRequest decodes a whole command, as a Scanner has found it. A sequence's
 // payload may still be wrong: then the error is a *ProtocolError.
 func DecodeRequest(frame []byte) (Request, error) {
-	c := cursor{b: frame}
+	c := requestReader{b: frame}
 	r := Request{Op: Op(uint32(c.int32()))}
 	switch r.Op {
 	case OpPing:
@@ -49,7 +49,7 @@ func DecodeRequest(frame []byte) (Request, error) {
 
 // IsUpdate reports whether a command, as a Scanner has found it, goes through the log.
 func IsUpdate(frame []byte) bool {
-	switch c := (cursor{b: frame}); Op(uint32(c.int32())) {
+	switch c := (requestReader{b: frame}); Op(uint32(c.int32())) {
 	case OpSet, OpConfirm, OpDelete, OpDeletePrefix, OpTestAndSet, OpReplace, OpUserFunction, OpNop, OpSequence, OpSyncedSequence:
 		return true
 	default:
@@ -60,7 +60,7 @@ func IsUpdate(frame []byte) bool {
 // MostSteps returns how many steps a command may have, by its length, before it is decoded.
 func MostSteps(frame []byte) int {
 	const shortest = 4 // bytes of a step: its tag
-	switch c := (cursor{b: frame}); Op(uint32(c.int32())) {
+	switch c := (requestReader{b: frame}); Op(uint32(c.int32())) {
 	case OpSequence, OpSyncedSequence:
 		return min(len(frame)/shortest, command.MaxSteps)
 	default:
@@ -70,7 +70,7 @@ func MostSteps(frame []byte) int {
 
 // Keys returns how many keys a command lists, as a Scanner has found it.
 func Keys(frame []byte) int {
-	switch c := (cursor{b: frame}); Op(uint32(c.int32())) {
+	switch c := (requestReader{b: frame}); Op(uint32(c.int32())) {
 	case OpMultiGet, OpMultiGetOption:
 		c.consistency()
 		return int(c.int32())
@@ -79,7 +79,7 @@ func Keys(frame []byte) int {
 	}
 }
 
-func (c *cursor) update(op Op) command.Update {
+func (c *requestReader) update(op Op) command.Update {
 	switch op {
 	case OpSet:
 		return command.Set{Key: c.text(), Value: c.string()}
@@ -102,7 +102,7 @@ func (c *cursor) update(op Op) command.Update {
 	}
 }
 
-func (c *cursor) query(op Op) command.Query {
+func (c *requestReader) query(op Op) command.Query {
 	switch op {
 	case OpExists:
 		return command.Exists{Key: c.text()}

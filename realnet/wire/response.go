@@ -22,7 +22,7 @@ func AppendOK(b []byte) []byte { return AppendInt32(b, int32(command.CodeOK)) }
 
 // AppendResult appends the answer to the update op.
 func AppendResult(b []byte, op Op, r command.Result) []byte {
-	return StreamResult(b, op, r, keep)
+	return StreamResult(b, op, r, noFlush)
 }
 
 // StreamResult is to AppendResult what StreamAnswer is to AppendAnswer.
@@ -43,14 +43,14 @@ func StreamResult(b []byte, op Op, r command.Result, flush func([]byte) []byte) 
 
 // AppendAnswer appends the answer to the query op.
 func AppendAnswer(b []byte, op Op, a command.Answer) []byte {
-	return StreamAnswer(b, op, a, keep)
+	return StreamAnswer(b, op, a, noFlush)
 }
 
-// keep is the flush of a caller that wants all of an answer.
-func keep(b []byte) []byte { return b }
+// noFlush is the flush of a caller that wants all of an answer.
+func noFlush(b []byte) []byte { return b }
 
-// streamAt is how many bytes of an answer StreamAnswer gathers.
-const streamAt = 64 << 10
+// flushBytes is how many bytes of an answer StreamAnswer gathers.
+const flushBytes = 64 << 10
 
 // StreamAnswer appends as AppendAnswer does, but calls flush whenever b has
 // grown large; flush returns the slice to go on with, or nil to give up. So an
@@ -90,9 +90,9 @@ func StreamAnswer(b []byte, op Op, a command.Answer, flush func([]byte) []byte) 
 func streamString[T string | []byte](b []byte, s T, flush func([]byte) []byte) []byte {
 	b = AppendInt32(b, int32(len(s)))
 	for {
-		n := min(len(s), streamAt)
+		n := min(len(s), flushBytes)
 		b, s = append(b, s[:n]...), s[n:]
-		if len(b) >= streamAt {
+		if len(b) >= flushBytes {
 			if b = flush(b); b == nil {
 				return nil
 			}

@@ -29,11 +29,11 @@ func (e *ProtocolError) Error() string { return "wire: " + e.Reason }
 // twice, so that a command that comes in a million pieces costs no more than one
 // that comes at once. The zero value is ready; it is so again after a command.
 type Scanner struct {
-	layout *layout // nil: the command word is not read yet
-	fields int     // fields passed
-	left   int     // elements left of the list in fields[fields]
-	off    int     // bytes passed
-	need   int     // no use in scanning before the command has so many bytes
+	layout       *layout // nil: the command word is not read yet
+	fieldIndex   int     // fields passed
+	elementsLeft int     // elements left of the list in fields[fields]
+	off          int     // bytes passed
+	need         int     // no use in scanning before the command has so many bytes
 }
 
 // Scan looks at buf, which starts with a command and holds at least what it held
@@ -49,12 +49,12 @@ func (s *Scanner) Scan(buf []byte) (int, error) {
 			return 0, err
 		}
 	}
-	for s.fields < len(s.layout.fields) {
+	for s.fieldIndex < len(s.layout.fields) {
 		done, err := s.field(buf)
 		if err != nil || !done {
 			return 0, err
 		}
-		s.fields++
+		s.fieldIndex++
 	}
 	n := s.off
 	*s = Scanner{}
@@ -68,7 +68,7 @@ func (s *Scanner) Need() int { return s.need }
 // not yet complete.
 func (s *Scanner) EOF(pending int) *ProtocolError {
 	e := &ProtocolError{Reason: "the client disconnected"}
-	if pending >= 4 && s.layout != nil && s.layout.told {
+	if pending >= 4 && s.layout != nil && s.layout.answersMalformed {
 		e.Reason = "the client disconnected within " + s.layout.name
 		e.Answer = AppendError(nil, command.CodeUnknownFailure, MsgEndOfFile)
 	}
@@ -98,7 +98,7 @@ func (s *Scanner) word(w uint32) error {
 
 // field passes one field and reports whether it is complete.
 func (s *Scanner) field(buf []byte) (bool, error) {
-	switch s.layout.fields[s.fields] {
+	switch s.layout.fields[s.fieldIndex] {
 	case fieldString:
 		return s.str(buf, 0)
 	case fieldOption:
@@ -173,7 +173,7 @@ func (s *Scanner) str(buf []byte, skip int) (bool, error) {
 }
 
 func (s *Scanner) strings(buf []byte) (bool, error) {
-	if s.left == 0 {
+	if s.elementsLeft == 0 {
 		if !s.has(buf, 4) {
 			return false, nil
 		}
@@ -182,14 +182,14 @@ func (s *Scanner) strings(buf []byte) (bool, error) {
 			return false, s.malformed(fmt.Sprintf("list of %d elements", count))
 		}
 		s.off += 4
-		s.left = count
+		s.elementsLeft = count
 	}
-	for s.left > 0 {
+	for s.elementsLeft > 0 {
 		done, err := s.str(buf, 0)
 		if err != nil || !done {
 			return false, err
 		}
-		s.left--
+		s.elementsLeft--
 	}
 	return true, nil
 }
@@ -206,7 +206,7 @@ func (s *Scanner) has(buf []byte, n int) bool {
 
 func (s *Scanner) malformed(what string) error {
 	e := &ProtocolError{Reason: fmt.Sprintf("malformed %s: %s at byte %d", s.layout.name, what, s.off)}
-	if s.layout.told {
+	if s.layout.answersMalformed {
 		e.Answer = AppendError(nil, command.CodeUnknownFailure, command.UnknownFailureText)
 	}
 	return e

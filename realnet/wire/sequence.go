@@ -44,17 +44,17 @@ const (
 // decodeSequence decodes a payload. Its errors close the connection, with an
 // answer.
 func decodeSequence(payload []byte) (command.Sequence, error) {
-	d := stepReader{b: payload, steps: command.MaxSteps}
+	d := stepReader{b: payload, stepsLeft: command.MaxSteps}
 	tag := d.int32()
 	d.b = payload
 	u := d.step(command.MaxDepth)
 	switch {
-	case d.many > 0:
-		e := command.TooManySteps(d.many)
+	case d.refusedSteps > 0:
+		e := command.TooManySteps(d.refusedSteps)
 		return command.Sequence{}, &ProtocolError{Reason: e.Message, Answer: AppendError(nil, e.Code, e.Message)}
-	case d.why != "":
+	case d.problem != "":
 		return command.Sequence{}, &ProtocolError{
-			Reason: "malformed sequence: " + d.why,
+			Reason: "malformed sequence: " + d.problem,
 			Answer: AppendError(nil, command.CodeUnknownFailure, command.UnknownFailureText),
 		}
 	case tag != tagSequence:
@@ -69,15 +69,15 @@ func decodeSequence(payload []byte) (command.Sequence, error) {
 // stepReader reads a payload, which nobody has checked yet; after the first
 // thing that is wrong everything is empty.
 type stepReader struct {
-	b     []byte
-	steps int // that may still come
-	many  int // steps so far, if those are too many
-	why   string
+	b            []byte
+	stepsLeft    int // that may still come
+	refusedSteps int // steps so far, if those are too many
+	problem      string
 }
 
 func (d *stepReader) fail(format string, args ...any) {
-	if d.why == "" {
-		d.why = fmt.Sprintf(format, args...)
+	if d.problem == "" {
+		d.problem = fmt.Sprintf(format, args...)
 	}
 	d.b = nil
 }
@@ -122,12 +122,12 @@ func (d *stepReader) count() int {
 		d.fail("%d elements in %d bytes", n, len(d.b))
 		return 0
 	}
-	if n > d.steps {
-		d.many = command.MaxSteps - d.steps + n
-		d.fail("%d steps", d.many)
+	if n > d.stepsLeft {
+		d.refusedSteps = command.MaxSteps - d.stepsLeft + n
+		d.fail("%d steps", d.refusedSteps)
 		return 0
 	}
-	d.steps -= n
+	d.stepsLeft -= n
 	return n
 }
 
@@ -172,7 +172,7 @@ func (d *stepReader) sequence(depth int) command.Update {
 	}
 	n := d.count()
 	s := command.Sequence{Updates: make([]command.Update, 0, n)}
-	for i := 0; i < n && d.why == ""; i++ {
+	for i := 0; i < n && d.problem == ""; i++ {
 		s.Updates = append(s.Updates, d.step(depth-1))
 	}
 	return s
@@ -185,7 +185,7 @@ func (d *stepReader) assertRange() command.Update {
 	}
 	n := d.count()
 	a.Keys = make([]string, 0, n)
-	for i := 0; i < n && d.why == ""; i++ {
+	for i := 0; i < n && d.problem == ""; i++ {
 		a.Keys = append(a.Keys, d.text())
 	}
 	reverse(a.Keys)

@@ -23,9 +23,9 @@ const repeatEvery = 50 * time.Millisecond
 
 // Changer changes the members of the cluster of a file.
 type Changer struct {
-	File     *ini.Config
-	Patience time.Duration     // how long the cluster may be without a master
-	Progress func(line string) // hears what an order waits for
+	File          *ini.Config
+	MasterTimeout time.Duration     // how long the cluster may be without a master
+	Progress      func(line string) // hears what an order waits for
 
 	known  *ini.Config        // the nodes as last surveyed: those of File may all leave
 	master *ini.Node          // nil: to be found
@@ -34,7 +34,7 @@ type Changer struct {
 
 // Prepare finds the master and checks the nodes that are to join. It changes nothing.
 func (c *Changer) Prepare(ctx context.Context, newcomers []*ini.Node) error {
-	c.known = c.without(ctx, newcomers)
+	c.known = c.withoutNewcomers(ctx, newcomers)
 	if err := c.findMaster(ctx); err != nil {
 		return err
 	}
@@ -49,15 +49,15 @@ func (c *Changer) Prepare(ctx context.Context, newcomers []*ini.Node) error {
 	return nil
 }
 
-// without returns the file without the newcomers, which may have founded a cluster of their own;
+// withoutNewcomers returns the file without the newcomers, which may have founded a cluster of their own;
 // all of it if only they answer.
-func (c *Changer) without(ctx context.Context, newcomers []*ini.Node) *ini.Config {
+func (c *Changer) withoutNewcomers(ctx context.Context, newcomers []*ini.Node) *ini.Config {
 	if len(newcomers) == 0 {
 		return c.File
 	}
 	rest := *c.File
 	rest.Nodes = slices.DeleteFunc(slices.Clone(rest.Nodes), func(n ini.Node) bool { return slices.Contains(newcomers, c.File.Node(n.Name)) })
-	if _, err := Take(ctx, &rest).Best(); errors.Is(err, client.ErrUnavailable) {
+	if _, err := RunSurvey(ctx, &rest).Best(); errors.Is(err, client.ErrUnavailable) {
 		return c.File
 	}
 	return &rest
@@ -67,21 +67,21 @@ func (c *Changer) without(ctx context.Context, newcomers []*ini.Node) *ini.Confi
 func (c *Changer) Members() *client.Membership { return c.last }
 
 // Warnings returns what is left to do about files.
-func (c *Changer) Warnings(ctx context.Context) []string { return Take(ctx, c.File).Warnings() }
+func (c *Changer) Warnings(ctx context.Context) []string { return RunSurvey(ctx, c.File).Warnings() }
 
 // findMaster returns when a master has told of the members.
 func (c *Changer) findMaster(ctx context.Context) error {
 	if c.master != nil {
-		if m := ask(ctx, c.File.ClusterID, c.master).says; m != nil && leads(m) && m.Cluster == c.last.Cluster {
+		if m := ask(ctx, c.File.ClusterID, c.master).membership; m != nil && leads(m) && m.Cluster == c.last.Cluster {
 			c.last = m
 			return nil
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.Patience)
+	ctx, cancel := context.WithTimeout(ctx, c.MasterTimeout)
 	defer cancel()
 	err := c.survey(ctx)
 	for (errors.Is(err, client.ErrNoMaster) || errors.Is(err, client.ErrUnavailable)) && pause(ctx) == nil {
-		if next := c.survey(ctx); next == nil || !over(ctx) { // one that was cut short tells less
+		if next := c.survey(ctx); next == nil || !expired(ctx) { // one that was cut short tells less
 			err = next
 		}
 	}
@@ -94,7 +94,7 @@ func leads(m *client.Membership) bool { return m.Serving || m.Master == m.Source
 // survey looks for the master once.
 func (c *Changer) survey(ctx context.Context) error {
 	c.master = nil
-	s := Take(ctx, c.known)
+	s := RunSurvey(ctx, c.known)
 	best, err := s.Best()
 	if err != nil {
 		return err
@@ -135,11 +135,11 @@ func noMaster(m *client.Membership) error {
 // Do gives an order to whichever node is master, until it is done or refused. If it gives up on
 // an order that may have been taken, the error is an *Unfinished.
 func (c *Changer) Do(ctx context.Context, o core.Order) error {
-	if err := unknown(&o, c.last); err != nil {
+	if err := checkIsMember(&o, c.last); err != nil {
 		return err
 	}
 	o.Repeated = underWay(&o, c.last)
-	run := &attempt{order: o, heard: time.Now()}
+	run := &attempt{order: o, lastAnswerAt: time.Now()}
 	for {
 		done, err := c.try(ctx, run)
 		if err == nil && !done {
@@ -150,16 +150,16 @@ func (c *Changer) Do(ctx context.Context, o core.Order) error {
 			return nil
 		case err == nil:
 		case run.order.Repeated && !errors.As(err, new(refusal)):
-			return &Unfinished{run.order, run.waits, err}
+			return &Unfinished{run.order, run.waitingFor, err}
 		default:
 			return err
 		}
 	}
 }
 
-// unknown refuses an order about a node that is no member. Repeated, the removal of a misspelt
+// checkIsMember refuses an order about a node that is no member. Repeated, the removal of a misspelt
 // name would be done, and the wrong machine switched off.
-func unknown(o *core.Order, ms *client.Membership) error {
+func checkIsMember(o *core.Order, ms *client.Membership) error {
 	switch name := o.Node.Name; {
 	case o.Verb == core.VerbReplace && ms.Find(o.Old) == nil:
 		return refusal(o.Old + " is no member. Next: arakoon member ls")
@@ -173,11 +173,11 @@ func unknown(o *core.Order, ms *client.Membership) error {
 
 // attempt is an order on its way.
 type attempt struct {
-	order core.Order
-	waits string    // for what, as last heard
-	heard time.Time // when a master last answered it
-	begun bool      // the log was seen to have it
-	done  bool      // a master has said so
+	order        core.Order
+	waitingFor   string    // for what, as last heard
+	lastAnswerAt time.Time // when a master last answered it
+	seenInLog    bool      // the log was seen to have it
+	done         bool      // a master has said so
 }
 
 // refusal ends an order for good. It names cause and next command.
@@ -193,21 +193,21 @@ func (c *Changer) try(ctx context.Context, a *attempt) (done bool, err error) {
 	if a.done && inForce(&a.order, c.last) {
 		return true, nil
 	}
-	if a.begun && c.last.Serving && !underWay(&a.order, c.last) && !inForce(&a.order, c.last) { // to repeat it would undo that
+	if a.seenInLog && c.last.Serving && !underWay(&a.order, c.last) && !inForce(&a.order, c.last) { // to repeat it would undo that
 		return false, refusal("another command has taken the change back. Next: arakoon member ls")
 	}
-	a.begun = a.begun || underWay(&a.order, c.last)
+	a.seenInLog = a.seenInLog || underWay(&a.order, c.last)
 	state, err := c.post(ctx, &a.order)
 	if err == nil {
 		a.done, a.order.Repeated = state.Done, true
-		c.waits(a, state.Waiting)
+		c.reportWaiting(a, state.Waiting)
 		return false, nil
 	}
-	return c.failed(a, err)
+	return c.onPostError(a, err)
 }
 
-// failed decides what becomes of an order that the master's admin port didn't take.
-func (c *Changer) failed(a *attempt, err error) (done bool, _ error) {
+// onPostError decides what becomes of an order that the master's admin port didn't take.
+func (c *Changer) onPostError(a *attempt, err error) (done bool, _ error) {
 	var said *adminport.Refusal
 	switch {
 	case errors.Is(err, adminport.ErrOwnMachine), errors.Is(err, adminport.ErrNone):
@@ -219,7 +219,7 @@ func (c *Changer) failed(a *attempt, err error) (done bool, _ error) {
 	case said.Reason != core.ReasonNotMaster.String():
 		return false, refusal(said.Text)
 	}
-	if time.Since(a.heard) > c.Patience {
+	if time.Since(a.lastAnswerAt) > c.MasterTimeout {
 		return false, err
 	}
 	return false, nil
@@ -234,18 +234,18 @@ func (c *Changer) watch(a *attempt, closed error) (done bool, err error) {
 		return true, nil
 	case o.Repeated && (!c.last.Serving || underWay(o, c.last) || inForce(o, c.last)):
 		if m != nil {
-			c.waits(a, m.Note)
+			c.reportWaiting(a, m.Note)
 		}
 		return false, nil
 	}
 	return false, fmt.Errorf("the order is for the master: %w", closed)
 }
 
-func (c *Changer) waits(a *attempt, what string) {
-	if a.heard = time.Now(); what != "" {
+func (c *Changer) reportWaiting(a *attempt, what string) {
+	if a.lastAnswerAt = time.Now(); what != "" {
 		name := a.order.Node.Name + ": "
-		a.waits = strings.TrimPrefix(what, name)
-		c.Progress(name + a.waits)
+		a.waitingFor = strings.TrimPrefix(what, name)
+		c.Progress(name + a.waitingFor)
 	}
 }
 
@@ -265,8 +265,8 @@ func unsent(err error) bool {
 	return errors.As(err, &op) && op.Op == "dial"
 }
 
-// over reports whether the context has ended, or is about to: a socket's deadline may come first.
-func over(ctx context.Context) bool {
+// expired reports whether the context has ended, or is about to: a socket's deadline may come first.
+func expired(ctx context.Context) bool {
 	end, limited := ctx.Deadline()
 	return ctx.Err() != nil || limited && !time.Now().Before(end)
 }

@@ -26,7 +26,7 @@ var (
 )
 
 func changer(nodes ...*fake) *Changer {
-	return &Changer{File: fileOf(nodes...), Patience: time.Minute, Progress: func(string) {}}
+	return &Changer{File: fileOf(nodes...), MasterTimeout: time.Minute, Progress: func(string) {}}
 }
 
 func prepared(t *testing.T, f *fake) *Changer {
@@ -47,14 +47,14 @@ func TestPrepare_RefusesOldBuilds(t *testing.T) {
 	require.ErrorIs(t, c.Prepare(t.Context(), []*ini.Node{c.File.Node("b")}), ErrOldBuild, "the new one")
 }
 
-func TestUnfit_ANodeWithAnotherFile(t *testing.T) {
+func TestCheckJoinable_RefusesANodeWithAnotherFile(t *testing.T) {
 	for want, file := range map[string]client.NodeFile{
 		`runs with datacentre = "west", and this file says ""`: {Cluster: "5a0c91e7", Datacentre: "west"},
 		"runs with witness = true":                             {Cluster: "5a0c91e7", Witness: true},
 		"runs with messaging_port = 7":                         {Cluster: "5a0c91e7", MessagingPort: 7},
 		"is of another cluster, 00000001":                      {Cluster: "00000001"},
 	} {
-		require.ErrorContains(t, unfit(answer{node: &ini.Node{Name: "b"}, says: &client.Membership{File: file}}, "5a0c91e7"), want)
+		require.ErrorContains(t, checkJoinable(answer{node: &ini.Node{Name: "b"}, membership: &client.Membership{File: file}}, "5a0c91e7"), want)
 	}
 }
 
@@ -62,20 +62,20 @@ func TestSurvey_TwoClustersAreToldApartByTheFileOnly(t *testing.T) {
 	other := known(voter("b"))
 	other.Cluster, other.At = "00000001", 99
 	file := fileOf(newFake(t, "a", known(voter("a"))), newFake(t, "b", other))
-	_, err := Take(t.Context(), file).Best()
+	_, err := RunSurvey(t.Context(), file).Best()
 	require.ErrorContains(t, err, "these are two clusters")
 	file.Incarnation = "5a0c91e7"
-	best, err := Take(t.Context(), file).Best()
+	best, err := RunSurvey(t.Context(), file).Best()
 	require.NoError(t, err)
 	require.Equal(t, "a", best.Source)
 	file.Incarnation = "00000002"
-	_, err = Take(t.Context(), file).Best()
+	_, err = RunSurvey(t.Context(), file).Best()
 	require.ErrorContains(t, err, "a: it is of cluster_incarnation 5a0c91e7")
 }
 
 func TestSurvey_KeepsAnAddressThatWorks(t *testing.T) {
 	file := fileOf(newFake(t, "a", known(client.Member{Name: "a", Voter: true, IPs: []string{"127.0.0.1"}, ClientPort: 1})))
-	s := Take(t.Context(), file)
+	s := RunSurvey(t.Context(), file)
 	require.Equal(t, file, s.Config())
 	require.Empty(t, s.Warnings())
 }
@@ -145,6 +145,6 @@ func TestFile_IsOneThatServersRead(t *testing.T) {
 	require.Equal(t, []string{"a", "w", "l", "copy"}, cfg.Names())
 	a := cfg.Node("a")
 	require.Equal(t, []any{"5a0c91e7", 3 * time.Second, "at-a:3", "/data", false, true, true},
-		[]any{cfg.Incarnation, cfg.LeasePeriod, where(a), a.Home, a.Learner, cfg.Node("w").Witness, cfg.Node("l").Learner})
+		[]any{cfg.Incarnation, cfg.LeasePeriod, addressText(a), a.Home, a.Learner, cfg.Node("w").Witness, cfg.Node("l").Learner})
 	require.Contains(t, text, "directories of l: check home")
 }

@@ -14,24 +14,24 @@ import (
 // checkNewcomer refuses a node that would never get its vote, before the log has heard of it. One
 // that was started a moment ago gets half of the patience to answer: it makes its files first.
 func (c *Changer) checkNewcomer(ctx context.Context, n *ini.Node) error {
-	for end := time.Now().Add(c.Patience / 2); ; {
+	for end := time.Now().Add(c.MasterTimeout / 2); ; {
 		a := ask(ctx, c.File.ClusterID, n)
 		if a.err == nil || errors.Is(a.err, ErrOldBuild) || time.Now().After(end) || pause(ctx) != nil {
-			return unfit(a, c.last.Cluster)
+			return checkJoinable(a, c.last.Cluster)
 		}
-		c.Progress(n.Name + ": no answer yet at " + where(n))
+		c.Progress(n.Name + ": no answer yet at " + addressText(n))
 	}
 }
 
-// unfit says why a node can't join a cluster, if it can't.
-func unfit(a answer, cluster string) error {
-	n, m := a.node, a.says
+// checkJoinable says why a node can't join a cluster, if it can't.
+func checkJoinable(a answer, cluster string) error {
+	n, m := a.node, a.membership
 	switch {
 	case errors.Is(a.err, ErrOldBuild):
 		return fmt.Errorf("%s: %w", n.Name, a.err)
 	case a.err != nil:
 		return fmt.Errorf("%s doesn't answer at %s (%s). Next: on its machine, with cluster_incarnation = %s in the file: arakoon server --node %[1]s",
-			n.Name, where(n), a.err.Error(), cluster)
+			n.Name, addressText(n), a.err.Error(), cluster)
 	case m.Cluster == "" && m.File.Cluster == "":
 		return fmt.Errorf("%s has found no cluster, and its file lets it found a second one. Next: put cluster_incarnation = %s into [global] there, "+
 			"and start it again", n.Name, cluster)
@@ -39,12 +39,12 @@ func unfit(a answer, cluster string) error {
 		return fmt.Errorf("%s is of another cluster, %s. Next: stop it, move the contents of its directories aside, "+
 			"put cluster_incarnation = %s into its file, and start it again", n.Name, cmp.Or(m.Cluster, m.File.Cluster), cluster)
 	}
-	return sameSection(n, &m.File)
+	return checkSameSection(n, &m.File)
 }
 
-// sameSection refuses a node that isn't what the order would put on the record: a witness that
+// checkSameSection refuses a node that isn't what the order would put on the record: a witness that
 // counted as a full voter would leave its datacentre without one.
-func sameSection(n *ini.Node, own *client.NodeFile) error {
+func checkSameSection(n *ini.Node, own *client.NodeFile) error {
 	for _, o := range []struct {
 		key         string
 		here, there any

@@ -35,17 +35,17 @@ func underWay(o *core.Order, ms *client.Membership) bool {
 
 // Unfinished is an order that the command no longer waits for, and that may still be carried out.
 type Unfinished struct {
-	Order core.Order
-	Waits string // for what, as last heard
-	Cause error
+	Order      core.Order
+	WaitingFor string // for what, as last heard
+	Cause      error
 }
 
 // Error says what is left, and how to go on or back.
 func (u *Unfinished) Error() string {
 	name := u.Order.Node.Name
 	text := fmt.Sprintf("%v: the change is not done", u.Cause)
-	if u.Waits != "" {
-		text += fmt.Sprintf(" (%s: %s)", name, u.Waits)
+	if u.WaitingFor != "" {
+		text += fmt.Sprintf(" (%s: %s)", name, u.WaitingFor)
 	}
 	text += ". If the log has it, the cluster finishes it by itself: switch no machine off. Next: arakoon member ls; the same command waits again"
 	if u.Order.Verb == core.VerbAdd || u.Order.Verb == core.VerbReplace {

@@ -19,8 +19,8 @@ import (
 
 // How long a survey waits for nodes that are silent: in all, and once a master has answered.
 const (
-	surveyTimeout = 2 * time.Second
-	afterMaster   = 200 * time.Millisecond
+	surveyTimeout    = 2 * time.Second
+	graceAfterMaster = 200 * time.Millisecond
 )
 
 // ErrOldBuild says that a node doesn't know the question for the members.
@@ -34,9 +34,9 @@ type Survey struct {
 
 // answer is what came back from a node at one address.
 type answer struct {
-	node *ini.Node
-	says *client.Membership
-	err  error
+	node       *ini.Node
+	membership *client.Membership
+	err        error
 }
 
 // ask asks one node, at its client port: that is open to other machines.
@@ -76,8 +76,8 @@ func clientAddresses(n *ini.Node) (all []string) {
 	return all
 }
 
-// where is a node's client port, for people.
-func where(n *ini.Node) string { return strings.Join(clientAddresses(n), ", ") }
+// addressText is a node's client port, for people.
+func addressText(n *ini.Node) string { return strings.Join(clientAddresses(n), ", ") }
 
 // nodeOf is the section that a member would have.
 func nodeOf(m *client.Member) *ini.Node {
@@ -88,14 +88,14 @@ func nodeOf(m *client.Member) *ini.Node {
 // maxQuestions bounds a survey: each answer may name further nodes.
 const maxQuestions = 256
 
-// Take asks the nodes of a file, and all members that they name, at once.
-func Take(ctx context.Context, file *ini.Config) *Survey {
+// RunSurvey asks the nodes of a file, and all members that they name, at once.
+func RunSurvey(ctx context.Context, file *ini.Config) *Survey {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
 	s := &Survey{file: file, answers: map[string]answer{}}
 	asked, answers := map[string]bool{}, make(chan answer)
 	start := func(n *ini.Node) {
-		if key := n.Name + " " + where(n); !asked[key] && len(asked) < maxQuestions {
+		if key := n.Name + " " + addressText(n); !asked[key] && len(asked) < maxQuestions {
 			asked[key] = true
 			go func() { answers <- ask(ctx, file.ClusterID, n) }()
 		}
@@ -105,29 +105,29 @@ func Take(ctx context.Context, file *ini.Config) *Survey {
 	}
 	for got := 0; got < len(asked); got++ {
 		a := <-answers
-		if s.note(a); !s.counts(a.says) {
+		if s.record(a); !s.isOurCluster(a.membership) {
 			continue
 		}
-		for i := range a.says.Members {
-			start(nodeOf(&a.says.Members[i]))
+		for i := range a.membership.Members {
+			start(nodeOf(&a.membership.Members[i]))
 		}
-		if a.says.Serving {
-			time.AfterFunc(afterMaster, cancel)
+		if a.membership.Serving {
+			time.AfterFunc(graceAfterMaster, cancel)
 		}
 	}
 	return s
 }
 
-// note keeps an answer. The file's address goes first if it works: it may be that of a tunnel.
-func (s *Survey) note(a answer) {
+// record keeps an answer. The file's address goes first if it works: it may be that of a tunnel.
+func (s *Survey) record(a answer) {
 	was, known := s.answers[a.node.Name]
 	if !known || a.err == nil && (was.err != nil || a.node == s.file.Node(a.node.Name)) {
 		s.answers[a.node.Name] = a
 	}
 }
 
-// counts reports whether m is of a cluster that the file may mean.
-func (s *Survey) counts(m *client.Membership) bool {
+// isOurCluster reports whether m is of a cluster that the file may mean.
+func (s *Survey) isOurCluster(m *client.Membership) bool {
 	return m != nil && len(m.Members) > 0 && cmp.Or(s.file.Incarnation, m.Cluster) == m.Cluster
 }
 
@@ -137,23 +137,23 @@ func (s *Survey) names() []string { return slices.Sorted(maps.Keys(s.answers)) }
 func (s *Survey) Best() (*client.Membership, error) {
 	var best *client.Membership
 	for _, name := range s.names() {
-		switch m := s.answers[name].says; {
-		case !s.counts(m):
+		switch m := s.answers[name].membership; {
+		case !s.isOurCluster(m):
 		case best != nil && best.Cluster != m.Cluster:
 			return nil, fmt.Errorf("these are two clusters: %s is of cluster_incarnation %s, %s of %s. Next: arakoon status; "+
 				"put the cluster_incarnation of the one that has your data into the file", best.Source, best.Cluster, m.Source, m.Cluster)
-		case best == nil || best.Before(m) || !m.Before(best) && informed(m) > informed(best):
+		case best == nil || best.Before(m) || !m.Before(best) && authority(m) > authority(best):
 			best = m
 		}
 	}
 	if best == nil {
-		return nil, s.silence()
+		return nil, s.noAnswerError()
 	}
 	return best, nil
 }
 
-// informed ranks nodes by how well they know which voters vote.
-func informed(m *client.Membership) int {
+// authority ranks nodes by how well they know which voters vote.
+func authority(m *client.Membership) int {
 	switch self := m.Find(m.Source); {
 	case leads(m):
 		return 2
@@ -163,8 +163,8 @@ func informed(m *client.Membership) int {
 	return 0
 }
 
-// silence says why no node told of the members.
-func (s *Survey) silence() error {
+// noAnswerError says why no node told of the members.
+func (s *Survey) noAnswerError() error {
 	var why []string
 	for _, name := range s.names() {
 		switch a := s.answers[name]; {
@@ -172,10 +172,10 @@ func (s *Survey) silence() error {
 			return fmt.Errorf("%s: %w", name, a.err)
 		case a.err != nil:
 			why = append(why, name+": "+a.err.Error())
-		case a.says.Cluster == "":
+		case a.membership.Cluster == "":
 			why = append(why, name+": it belongs to no cluster yet")
 		default:
-			why = append(why, name+": it is of cluster_incarnation "+a.says.Cluster)
+			why = append(why, name+": it is of cluster_incarnation "+a.membership.Cluster)
 		}
 	}
 	return fmt.Errorf("%w with the members (%s)", client.ErrUnavailable, strings.Join(why, "; "))
@@ -193,7 +193,7 @@ func (s *Survey) Config(named ...string) *ini.Config {
 	for _, n := range s.file.Nodes {
 		if m := best.Find(n.Name); m != nil {
 			cfg.Nodes = append(cfg.Nodes, s.locate(m))
-		} else if n.Learner || s.answers[n.Name].says != nil || slices.Contains(named, n.Name) {
+		} else if n.Learner || s.answers[n.Name].membership != nil || slices.Contains(named, n.Name) {
 			cfg.Nodes = append(cfg.Nodes, n)
 		}
 	}
@@ -219,7 +219,7 @@ func (s *Survey) locate(m *client.Member) ini.Node {
 func (s *Survey) moved(n *ini.Node, m *client.Member) bool {
 	a := s.answers[n.Name]
 	works := a.node == n && (a.err == nil || errors.Is(a.err, ErrOldBuild))
-	return !works && len(m.Addresses()) > 0 && where(n) != where(nodeOf(m))
+	return !works && len(m.Addresses()) > 0 && addressText(n) != addressText(nodeOf(m))
 }
 
 // Differences says where the file isn't what the cluster goes by.
@@ -234,7 +234,7 @@ func (s *Survey) Differences() (all []string) {
 		case m == nil && !n.Learner:
 			all = append(all, n.Name+" is no member")
 		case m != nil && s.moved(n, m):
-			all = append(all, n.Name+" is at "+where(nodeOf(m)))
+			all = append(all, n.Name+" is at "+addressText(nodeOf(m)))
 		case m != nil && m.Voter && n.Learner:
 			all = append(all, n.Name+" is a voter")
 		}
@@ -253,7 +253,7 @@ func (s *Survey) Warnings() (all []string) {
 		all = append(all, fmt.Sprintf("%s differs from the cluster: %s. Next: arakoon member ls -o ini", s.file.File, strings.Join(d, "; ")))
 	}
 	for _, name := range s.names() {
-		if m := s.answers[name].says; s.counts(m) && m.File.MayFound {
+		if m := s.answers[name].membership; s.isOurCluster(m) && m.File.MayFound {
 			all = append(all, fmt.Sprintf("%s was started with a file by which, on empty directories, it could found a second cluster. "+
 				"Next: put cluster_incarnation = %s into [global] there", name, m.Cluster))
 		}

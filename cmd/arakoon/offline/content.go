@@ -14,18 +14,18 @@ import (
 // content is what a file holds: that of the directory until it is changed, then
 // bytes in memory. Handles share it.
 type content struct {
-	mu   sync.Mutex
-	f    *os.File // of the directory
-	b    []byte   // instead of f, once changed
-	own  bool     // b counts
-	size int64    // of f
+	mu       sync.Mutex
+	f        *os.File // of the directory
+	b        []byte   // instead of f, once changed
+	inMemory bool     // b counts
+	size     int64    // of f
 }
 
 // read is ReadAt.
 func (c *content) read(p []byte, off int64) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.own && c.f != nil {
+	if !c.inMemory && c.f != nil {
 		return c.f.ReadAt(p, off)
 	}
 	if off < 0 {
@@ -38,17 +38,17 @@ func (c *content) read(p []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// take brings the content into memory. The caller holds mu.
-func (c *content) take() error {
-	if c.own || c.f == nil {
-		c.own = true
+// loadIntoMemory brings the content into memory. The caller holds mu.
+func (c *content) loadIntoMemory() error {
+	if c.inMemory || c.f == nil {
+		c.inMemory = true
 		return nil
 	}
 	b := make([]byte, c.size)
 	if _, err := c.f.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
-	c.b, c.own = b, true
+	c.b, c.inMemory = b, true
 	return nil
 }
 
@@ -59,10 +59,10 @@ func (c *content) resize(size int64) error {
 	case size < 0:
 		return fmt.Errorf("size %d", size)
 	case size == 0:
-		c.b, c.own = nil, true
+		c.b, c.inMemory = nil, true
 		return nil
 	}
-	if err := c.take(); err != nil {
+	if err := c.loadIntoMemory(); err != nil {
 		return err
 	}
 	c.grow(size)
@@ -80,7 +80,7 @@ func (c *content) grow(size int64) {
 func (c *content) write(p []byte, off int64) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := c.take(); err != nil {
+	if err := c.loadIntoMemory(); err != nil {
 		return 0, err
 	}
 	if len(p) == 0 {
@@ -96,7 +96,7 @@ func (c *content) write(p []byte, off int64) (int, error) {
 func (c *content) length() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.own && c.f != nil {
+	if !c.inMemory && c.f != nil {
 		return c.size
 	}
 	return int64(len(c.b))
@@ -105,11 +105,11 @@ func (c *content) length() int64 {
 // handle is an open file.
 type handle struct {
 	content *content
-	shut    atomic.Bool
+	closed  atomic.Bool
 }
 
-func (h *handle) open() error {
-	if h.shut.Load() {
+func (h *handle) checkOpen() error {
+	if h.closed.Load() {
 		return disk.ErrClosed
 	}
 	return nil
@@ -117,7 +117,7 @@ func (h *handle) open() error {
 
 // ReadAt implements disk.File.
 func (h *handle) ReadAt(p []byte, off int64) (int, error) {
-	if err := h.open(); err != nil {
+	if err := h.checkOpen(); err != nil {
 		return 0, err
 	}
 	return h.content.read(p, off)
@@ -125,7 +125,7 @@ func (h *handle) ReadAt(p []byte, off int64) (int, error) {
 
 // WriteAt implements disk.File.
 func (h *handle) WriteAt(p []byte, off int64) (int, error) {
-	if err := h.open(); err != nil {
+	if err := h.checkOpen(); err != nil {
 		return 0, err
 	}
 	return h.content.write(p, off)
@@ -133,21 +133,21 @@ func (h *handle) WriteAt(p []byte, off int64) (int, error) {
 
 // Truncate implements disk.File.
 func (h *handle) Truncate(size int64) error {
-	if err := h.open(); err != nil {
+	if err := h.checkOpen(); err != nil {
 		return err
 	}
 	return h.content.resize(size)
 }
 
 // Size implements disk.File.
-func (h *handle) Size() (int64, error) { return h.content.length(), h.open() }
+func (h *handle) Size() (int64, error) { return h.content.length(), h.checkOpen() }
 
 // Sync implements disk.File.
-func (h *handle) Sync() error { return h.open() }
+func (h *handle) Sync() error { return h.checkOpen() }
 
 // Close implements disk.File.
 func (h *handle) Close() error {
-	if h.shut.Swap(true) {
+	if h.closed.Swap(true) {
 		return disk.ErrClosed
 	}
 	return nil

@@ -23,10 +23,10 @@ type Disk struct {
 	// may keep its compressed segments elsewhere. Empty: nowhere.
 	archive string
 
-	mu    sync.Mutex
-	files map[string]*content // opened, or made in memory; nil: removed
-	dirs  map[string]bool     // made in memory
-	taken map[string]bool     // locked by this process
+	mu     sync.Mutex
+	files  map[string]*content // opened, or made in memory; nil: removed
+	dirs   map[string]bool     // made in memory
+	locked map[string]bool     // locked by this process
 }
 
 // Open returns the disk over root, which must exist. archive is where compressed
@@ -42,7 +42,7 @@ func Open(root, archive string) (*Disk, error) {
 	if !info.IsDir() {
 		return nil, fmt.Errorf("%s is not a directory", root)
 	}
-	return &Disk{root: root, archive: archive, files: map[string]*content{}, dirs: map[string]bool{}, taken: map[string]bool{}}, nil
+	return &Disk{root: root, archive: archive, files: map[string]*content{}, dirs: map[string]bool{}, locked: map[string]bool{}}, nil
 }
 
 // Close gives up the files of the directory.
@@ -56,7 +56,7 @@ func (o *Disk) Close() {
 	}
 }
 
-func (o *Disk) below(p string) string { return filepath.Join(o.root, filepath.FromSlash(p)) }
+func (o *Disk) realPath(p string) string { return filepath.Join(o.root, filepath.FromSlash(p)) }
 
 func translated(err error) error {
 	if errors.Is(err, os.ErrNotExist) {
@@ -73,10 +73,10 @@ func (o *Disk) Lock(dir string) (disk.Unlocker, error) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.taken[dir] {
+	if o.locked[dir] {
 		return nil, fmt.Errorf("%w: %s", disk.ErrLocked, dir)
 	}
-	o.taken[dir] = true
+	o.locked[dir] = true
 	return unlocker{o, dir}, nil
 }
 
@@ -89,7 +89,7 @@ type unlocker struct {
 func (u unlocker) Unlock() error {
 	u.o.mu.Lock()
 	defer u.o.mu.Unlock()
-	delete(u.o.taken, u.dir)
+	delete(u.o.locked, u.dir)
 	return nil
 }
 
@@ -104,7 +104,7 @@ func (o *Disk) hasDir(dir string) error {
 	if made {
 		return nil
 	}
-	info, err := os.Stat(o.below(dir))
+	info, err := os.Stat(o.realPath(dir))
 	if err == nil && !info.IsDir() {
 		return fmt.Errorf("%s is not a directory", dir)
 	}
@@ -120,7 +120,7 @@ func (o *Disk) find(p string) (*content, error) {
 		}
 		return c, nil
 	}
-	f, err := os.Open(o.below(p))
+	f, err := os.Open(o.realPath(p))
 	if errors.Is(err, os.ErrNotExist) && o.archive != "" && strings.Contains(p, ".tlx") {
 		f, err = os.Open(filepath.Join(o.archive, filepath.FromSlash(p)))
 	}
@@ -214,7 +214,7 @@ func (o *Disk) List(dir string) ([]string, error) {
 	if err := o.hasDir(dir); err != nil {
 		return nil, err
 	}
-	below, err := o.namesBelow(dir)
+	below, err := o.realNames(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -235,8 +235,8 @@ func (o *Disk) List(dir string) ([]string, error) {
 	return slices.Compact(names), nil
 }
 
-// namesBelow lists the files of the directory, and those of the archive.
-func (o *Disk) namesBelow(dir string) ([]string, error) {
+// realNames lists the files of the directory, and those of the archive.
+func (o *Disk) realNames(dir string) ([]string, error) {
 	var names []string
 	for _, root := range []string{o.root, o.archive} {
 		if root == "" {

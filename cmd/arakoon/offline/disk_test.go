@@ -20,7 +20,7 @@ func TestDisk_IsADisk(t *testing.T) {
 	})
 }
 
-func TestDisk_ChangesNothingBelow(t *testing.T) {
+func TestDisk_LeavesTheRealFilesUnchanged(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o400))

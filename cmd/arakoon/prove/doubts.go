@@ -7,20 +7,20 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// judgeSettings looks at all voters and waivers under which an update above the base may have
+// checkSettings looks at all voters and waivers under which an update above the base may have
 // been acknowledged. A change of voters counts as soon as it is accepted here: the others reach
 // its boundary by a majority, and may have gone on behind it without this datacentre.
-func (p *Proof) judgeSettings(dc string, g *core.Genesis, above map[core.Instance]core.Entry) {
+func (p *Proof) checkSettings(dc string, g *core.Genesis, above map[core.Instance]core.Entry) {
 	chosen := decoded(p.setting)
 	if m := chosen.Members; m.Change.From != 0 && p.Base >= m.At+core.Instance(g.Alpha) {
-		chosen = changed(chosen) // only no-ops are left before the boundary
+		chosen = afterChange(chosen) // only no-ops are left before the boundary
 	}
-	p.judgeVoters(dc, g, chosen.Members)
-	p.judgeVoters(dc, g, changed(chosen).Members)
+	p.checkVoters(dc, g, chosen.Members)
+	p.checkVoters(dc, g, afterChange(chosen).Members)
 	setting := p.setting
 	for i := p.Base + 1; i <= p.Through; i++ {
 		setting = core.SettingAfter(setting, i, above[i].Value)
-		p.judgeVoters(dc, g, changed(decoded(setting)).Members)
+		p.checkVoters(dc, g, afterChange(decoded(setting)).Members)
 	}
 	switch last := decoded(setting); {
 	case chosen.Has(dc):
@@ -35,23 +35,23 @@ func decoded(setting []byte) core.Setting {
 	return s
 }
 
-// changed returns a setting as it is behind the boundary of its change, if it has one.
-func changed(s core.Setting) core.Setting { return s.InForce(s.Members.Change.From) }
+// afterChange returns a setting as it is behind the boundary of its change, if it has one.
+func afterChange(s core.Setting) core.Setting { return s.InForce(s.Members.Change.From) }
 
-// judgeVoters looks whether the logs at hand are those that count under a membership.
-func (p *Proof) judgeVoters(dc string, g *core.Genesis, m core.Membership) {
+// checkVoters looks whether the logs at hand are those that count under a membership.
+func (p *Proof) checkVoters(dc string, g *core.Genesis, m core.Membership) {
 	if len(m.Voters) == 0 {
 		m = g.Membership()
 	}
 	missing := 0
 	for i := range m.Voters {
 		v := &m.Voters[i]
-		h := p.holder(v.Name)
+		h := p.nodeNamed(v.Name)
 		if h == nil || h.opened.Incarnation != v.Incarnation {
 			missing++
 		}
 		if v.Datacentre == dc {
-			p.judgeLog(g, v, h)
+			p.checkLog(g, v, h)
 		}
 	}
 	if !slices.ContainsFunc(m.Voters, func(v core.Member) bool { return v.Datacentre == dc }) {
@@ -63,16 +63,16 @@ func (p *Proof) judgeVoters(dc string, g *core.Genesis, m core.Membership) {
 	}
 }
 
-// holder returns the node of that name; nil if its log isn't at hand.
-func (p *Proof) holder(name string) *holder {
-	if k := slices.IndexFunc(p.holders, func(h *holder) bool { return h.name == name }); k >= 0 {
-		return p.holders[k]
+// nodeNamed returns the node of that name; nil if its log isn't at hand.
+func (p *Proof) nodeNamed(name string) *openedNode {
+	if k := slices.IndexFunc(p.nodes, func(h *openedNode) bool { return h.name == name }); k >= 0 {
+		return p.nodes[k]
 	}
 	return nil
 }
 
-// judgeLog looks whether h has all that a voter accepted.
-func (p *Proof) judgeLog(g *core.Genesis, v *core.Member, h *holder) {
+// checkLog looks whether h has all that a voter accepted.
+func (p *Proof) checkLog(g *core.Genesis, v *core.Member, h *openedNode) {
 	if h == nil {
 		p.doubt("the log of voter %s is not at hand: what only it holds is missing", v.Name)
 		return

@@ -11,7 +11,7 @@ import (
 )
 
 // West has b, which c in north replaces by an entry in instance 10: from 30 on, with updates through 14.
-func TestJudgeSettings_GoesByTheVotersOfTheLog(t *testing.T) {
+func TestCheckSettings_GoesByTheVotersOfTheLog(t *testing.T) {
 	g := &core.Genesis{Cluster: core.Incarnation{9}, Alpha: 4, Rule: core.RuleLocality, Voters: []core.Voter{
 		{Name: "a", Member: 1, Incarnation: core.Incarnation{1}, Datacentre: "east"},
 		{Name: "b", Seat: 1, Member: 2, Incarnation: core.Incarnation{2}, Datacentre: "west"}}}
@@ -34,13 +34,13 @@ func TestJudgeSettings_GoesByTheVotersOfTheLog(t *testing.T) {
 		{"rolled back", "north", 40, 40, 3, "older copy"},
 		{"rolled back under an earlier id", "north", 40, 40, 2, ""},
 	} {
-		p := &Proof{Rule: g.Rule, Base: c.base, Through: c.through, holders: []*holder{
+		p := &Proof{Rule: g.Rule, Base: c.base, Through: c.through, nodes: []*openedNode{
 			{name: "b", opened: &tlog.Opened{Incarnation: core.Incarnation{2}}},
 			{name: "c", opened: &tlog.Opened{Incarnation: core.Incarnation{3}, Restored: core.Restored{Forgotten: c.forgotten != 0, ForgottenID: c.forgotten}}}}}
 		if c.base >= 10 {
 			p.setting = core.SettingAfter(nil, 10, change)
 		}
-		p.judgeSettings(c.dc, g, map[core.Instance]core.Entry{10: {Value: change}})
+		p.checkSettings(c.dc, g, map[core.Instance]core.Entry{10: {Value: change}})
 		require.Equal(t, c.want == "", p.Complete(), "%s: %v", c.name, p.Doubts)
 		require.Contains(t, strings.Join(p.Doubts, "\n"), c.want, c.name)
 	}

@@ -40,16 +40,16 @@ type Proof struct {
 	Base core.Instance
 	// Through is the last instance that these nodes accepted: nothing above it was
 	// acknowledged. The values from Base on are in More.
-	Through core.Instance
-	More    []Accepted
-	Sources []Source
+	Through   core.Instance
+	Undecided []Accepted
+	Sources   []Source
 	// Doubts say why something acknowledged may be missing; none: the proof is
 	// complete.
 	Doubts []string
 	// AtBase and AtThrough are the states after these instances.
 	AtBase, AtThrough State
 
-	holders []*holder
+	nodes   []*openedNode
 	setting []byte // the newest that is known to be chosen
 }
 
@@ -63,23 +63,23 @@ type Accepted struct {
 
 // Source is what one node's directories hold.
 type Source struct {
-	Node       string
-	Commit     core.Instance
-	Last       core.Instance // accepted
-	Promised   core.Ballot
-	Checkpoint core.Instance // of the store; 0: none
-	Store      string        // why the store is of no use; "": it is
-	Problem    string        // why the log is of no use; "": it is
+	Node         string
+	Commit       core.Instance
+	Last         core.Instance // accepted
+	Promised     core.Ballot
+	Checkpoint   core.Instance // of the store; 0: none
+	StoreProblem string        // why the store is of no use; "": it is
+	LogProblem   string        // why the log is of no use; "": it is
 }
 
 // Close gives up the files that the states are read from.
 func (p *Proof) Close() {
 	p.AtBase.release()
 	p.AtThrough.release()
-	for _, h := range p.holders {
+	for _, h := range p.nodes {
 		h.close()
 	}
-	p.holders = nil
+	p.nodes = nil
 }
 
 // Complete reports whether everything that was acknowledged is in the state after
@@ -92,8 +92,8 @@ func (p *Proof) doubt(format string, args ...any) {
 	}
 }
 
-// holder is a node whose log could be read.
-type holder struct {
+// openedNode is a node whose log could be read.
+type openedNode struct {
 	name   string
 	log    *tlog.Log
 	opened *tlog.Opened
@@ -105,7 +105,7 @@ type holder struct {
 	storeProblem error
 }
 
-func (h *holder) close() {
+func (h *openedNode) close() {
 	_ = h.log.Close() // nothing was written
 	h.disk.Close()
 	_ = h.store.Close() // as above
@@ -121,7 +121,7 @@ func Examine(o Options) (*Proof, error) {
 	for i := range o.Nodes {
 		p.open(&o, &o.Nodes[i])
 	}
-	if err := p.judge(&o); err != nil {
+	if err := p.evaluate(&o); err != nil {
 		p.Close()
 		return nil, err
 	}
@@ -132,39 +132,39 @@ func Examine(o Options) (*Proof, error) {
 func (p *Proof) open(o *Options, n *Node) {
 	h, err := openNode(o, n)
 	if err != nil {
-		p.Sources = append(p.Sources, Source{Node: n.Name, Problem: err.Error()})
+		p.Sources = append(p.Sources, Source{Node: n.Name, LogProblem: err.Error()})
 		return
 	}
-	p.holders = append(p.holders, h)
+	p.nodes = append(p.nodes, h)
 	p.setting = core.NewestSetting(p.setting, h.opened.Restored.Setting)
 	problem := ""
 	if h.storeProblem != nil {
 		problem = h.storeProblem.Error()
 	}
-	p.Sources = append(p.Sources, Source{Store: problem, Node: h.name, Commit: h.opened.Restored.Commit, Checkpoint: h.store.Applied(),
+	p.Sources = append(p.Sources, Source{StoreProblem: problem, Node: h.name, Commit: h.opened.Restored.Commit, Checkpoint: h.store.Applied(),
 		Last: max(h.opened.Last, h.opened.Restored.Commit), Promised: h.opened.Restored.Promised})
 }
 
-// judge finds out what the nodes prove together.
-func (p *Proof) judge(o *Options) error {
-	genesis := newestGenesis(p.holders)
+// evaluate finds out what the nodes prove together.
+func (p *Proof) evaluate(o *Options) error {
+	genesis := findGenesis(p.nodes)
 	if genesis == nil {
 		return fmt.Errorf("no log of datacentre %s can be read: %s", o.Datacentre, p.problems())
 	}
 	p.Rule = genesis.Rule
-	above := p.merge(p.holders)
+	above := p.merge(p.nodes)
 	if err := p.replay(above); err != nil {
 		return err
 	}
-	p.judgeSettings(o.Datacentre, genesis, above)
+	p.checkSettings(o.Datacentre, genesis, above)
 	return nil
 }
 
 func (p *Proof) problems() string {
 	var list []string
 	for _, s := range p.Sources {
-		if s.Problem != "" {
-			list = append(list, s.Node+": "+s.Problem)
+		if s.LogProblem != "" {
+			list = append(list, s.Node+": "+s.LogProblem)
 		}
 	}
 	if len(list) == 0 {
@@ -174,15 +174,15 @@ func (p *Proof) problems() string {
 }
 
 // openNode opens a node's store, and runs the node's own recovery over its log.
-func openNode(o *Options, n *Node) (*holder, error) {
-	if err := stopped(n.LogDir); err != nil {
+func openNode(o *Options, n *Node) (*openedNode, error) {
+	if err := checkStopped(n.LogDir); err != nil {
 		return nil, err
 	}
 	store, storeDisk, err := openStore(o, n)
 	if err != nil { // another node's may do
 		store, storeDisk = kvstore.New(kvstore.Options{Functions: o.Functions}), nil
 	}
-	h := &holder{name: n.Name, store: store, storeDisk: storeDisk, storeProblem: err}
+	h := &openedNode{name: n.Name, store: store, storeDisk: storeDisk, storeProblem: err}
 	if err := h.openLog(o, n); err != nil {
 		_ = store.Close() // nothing was written
 		if storeDisk != nil {
@@ -211,7 +211,7 @@ func openStore(o *Options, n *Node) (*kvstore.Store, *offline.Disk, error) {
 	return s, d, nil
 }
 
-func (h *holder) openLog(o *Options, n *Node) error {
+func (h *openedNode) openLog(o *Options, n *Node) error {
 	d, err := offline.Open(n.LogDir, n.ArchiveDir)
 	if err != nil {
 		return err
@@ -237,8 +237,8 @@ func (h *holder) openLog(o *Options, n *Node) error {
 // random fills b from the system's generator, which can't fail on Linux.
 func random(b []byte) { _, _ = rand.Read(b) }
 
-// newestGenesis is how the cluster began, as the nodes know.
-func newestGenesis(holders []*holder) *core.Genesis {
+// findGenesis is how the cluster began, as the nodes know.
+func findGenesis(holders []*openedNode) *core.Genesis {
 	for _, h := range holders {
 		if h.opened.Restored.Genesis != nil {
 			return h.opened.Restored.Genesis
@@ -248,7 +248,7 @@ func newestGenesis(holders []*holder) *core.Genesis {
 }
 
 // merge finds the base and the values above it.
-func (p *Proof) merge(holders []*holder) map[core.Instance]core.Entry {
+func (p *Proof) merge(holders []*openedNode) map[core.Instance]core.Entry {
 	for _, h := range holders {
 		p.Base = max(p.Base, h.opened.Restored.Commit)
 	}
@@ -278,12 +278,12 @@ func (p *Proof) merge(holders []*holder) map[core.Instance]core.Entry {
 		if err != nil {
 			updates = nil // chosen or not: it changes nothing
 		}
-		p.More = append(p.More, Accepted{e.Instance, e.Ballot, len(updates), held[e.Instance]})
+		p.Undecided = append(p.Undecided, Accepted{e.Instance, e.Ballot, len(updates), held[e.Instance]})
 	}
 }
 
-// stopped fails if a process has the log open.
-func stopped(dir string) error {
+// checkStopped fails if a process has the log open.
+func checkStopped(dir string) error {
 	running, err := offline.Running(dir)
 	switch {
 	case errors.Is(err, os.ErrNotExist):

@@ -115,7 +115,7 @@ func contents(t *testing.T, st *State) map[string]string {
 }
 
 // The empty key is a key.
-func TestState_EntriesAreAll(t *testing.T) {
+func TestState_EntriesListsEveryEntry(t *testing.T) {
 	store := kvstore.New(kvstore.Options{})
 	_, err := store.Apply(1, core.EncodeBatch([][]byte{command.Encode(command.Set{Key: "", Value: []byte("v")})}), false)
 	require.NoError(t, err)
@@ -138,7 +138,7 @@ func TestExamine_TakesTheHighestBallot(t *testing.T) {
 	require.Equal(t, map[string]string{"b": "one", "c": "two", "d": "three", "e": "only a"}, contents(t, &p.AtThrough))
 	require.Equal(t, []Accepted{
 		{Instance: 3, Ballot: core.Ballot{Round: 2, Member: 1}, Updates: 1, Nodes: []string{"b"}},
-		{Instance: 4, Ballot: core.Ballot{Round: 1, Member: 1}, Updates: 1, Nodes: []string{"a"}}}, p.More)
+		{Instance: 4, Ballot: core.Ballot{Round: 1, Member: 1}, Updates: 1, Nodes: []string{"a"}}}, p.Undecided)
 	require.EqualValues(t, 4, p.AtThrough.Keys)
 	require.NotEqual(t, p.AtBase.Content, p.AtThrough.Content)
 

@@ -45,13 +45,13 @@ const replayBytes = 4 << 20
 // the logs have.
 func (p *Proof) replay(above map[core.Instance]core.Entry) error {
 	// The log that goes farthest first: its own store fits to it.
-	order := slices.Clone(p.holders)
-	slices.SortStableFunc(order, func(a, b *holder) int {
+	order := slices.Clone(p.nodes)
+	slices.SortStableFunc(order, func(a, b *openedNode) int {
 		return int(min(max(int64(b.opened.Restored.Commit)-int64(a.opened.Restored.Commit), -1), 1))
 	})
 	var errs []error
 	for _, h := range order {
-		err := p.run(h.store, order, above)
+		err := p.replayFrom(h.store, order, above)
 		if err == nil {
 			return nil
 		}
@@ -61,10 +61,10 @@ func (p *Proof) replay(above map[core.Instance]core.Entry) error {
 	return fmt.Errorf("the state can't be rebuilt: %w", errors.Join(errs...))
 }
 
-// run replays from what a store has.
-func (p *Proof) run(store *kvstore.Store, order []*holder, above map[core.Instance]core.Entry) error {
+// replayFrom replays from what a store has.
+func (p *Proof) replayFrom(store *kvstore.Store, order []*openedNode, above map[core.Instance]core.Entry) error {
 	for next := store.Applied() + 1; next <= p.Base; next = store.Applied() + 1 {
-		entries, err := chosen(order, next, p.Base)
+		entries, err := readChosen(order, next, p.Base)
 		if err != nil {
 			return err
 		}
@@ -99,9 +99,9 @@ func stateOf(store *kvstore.Store) (State, error) {
 	return State{Instance: v.Applied(), Keys: keys, Content: content, Chain: v.Chain(), view: v}, nil
 }
 
-// chosen reads the next chosen entries from the first log that has them: what lies
+// readChosen reads the next chosen entries from the first log that has them: what lies
 // at or below a log's commit index is held there in a ballot that counts.
-func chosen(order []*holder, from, through core.Instance) ([]core.Entry, error) {
+func readChosen(order []*openedNode, from, through core.Instance) ([]core.Entry, error) {
 	var errs []error
 	for _, h := range order {
 		if h.opened.Restored.Commit < from {

@@ -16,26 +16,26 @@ import (
 // defaultLimit is how many entries a list shows unless told otherwise.
 const defaultLimit = 100
 
-// listing are the flags of range and prefix.
-type listing struct {
-	fresh    freshness
-	limit    int
-	reached  bool // as many as limit were printed
-	keysOnly bool
-	reverse  bool
-	exFirst  bool
-	exLast   bool
+// listFlags are the flags of range and prefix.
+type listFlags struct {
+	fresh        readFlags
+	limit        int
+	limitReached bool // as many as limit were printed
+	keysOnly     bool
+	reverse      bool
+	exFirst      bool
+	exLast       bool
 }
 
-func (l *listing) add(c *cobra.Command) {
-	l.fresh.add(c)
+func (l *listFlags) register(c *cobra.Command) {
+	l.fresh.register(c)
 	c.Flags().IntVar(&l.limit, "limit", defaultLimit, "how many at most; 0: all")
 	c.Flags().BoolVar(&l.keysOnly, "keys-only", false, "print keys without values")
 	c.Flags().BoolVar(&l.reverse, "reverse", false, "from the last one down")
 }
 
 func (a *app) rangeVerb() *cobra.Command {
-	var l listing
+	var l listFlags
 	c := &cobra.Command{
 		Use:   "range [FIRST [LAST]]",
 		Short: "print the entries between two keys",
@@ -66,7 +66,7 @@ there were.`,
 			return a.list(cmd.Context(), span, &l)
 		},
 	}
-	l.add(c)
+	l.register(c)
 	c.Flags().BoolVar(&l.exFirst, "exclude-first", false, "FIRST itself doesn't belong to the range")
 	c.Flags().BoolVar(&l.exLast, "exclude-last", false, "LAST itself doesn't belong to the range")
 	return c
@@ -80,7 +80,7 @@ func bound(key string, exclude bool) client.Bound {
 }
 
 func (a *app) prefixVerb() *cobra.Command {
-	var l listing
+	var l listFlags
 	c := &cobra.Command{
 		Use:   "prefix PREFIX",
 		Short: "print the entries whose keys begin with a prefix",
@@ -96,12 +96,12 @@ func (a *app) prefixVerb() *cobra.Command {
 			return a.list(cmd.Context(), client.Prefix(prefix), &l)
 		},
 	}
-	l.add(c)
+	l.register(c)
 	return c
 }
 
 // list prints the entries of a span as they arrive.
-func (a *app) list(ctx context.Context, span client.Span, l *listing) error {
+func (a *app) list(ctx context.Context, span client.Span, l *listFlags) error {
 	span.Reverse = l.reverse
 	if l.limit < 0 {
 		return &usageError{fmt.Sprintf("--limit %d: it can't be negative", l.limit)}
@@ -116,8 +116,8 @@ func (a *app) list(ctx context.Context, span client.Span, l *listing) error {
 			print = a.listDump
 		}
 		err := print(entries, l)
-		if err == nil && l.reached && l.limit == defaultLimit { // nobody may have asked for it
-			fmt.Fprintf(a.err, "these are %d, and there may be more: --limit 0 prints all\n", l.limit)
+		if err == nil && l.limitReached && l.limit == defaultLimit { // nobody may have asked for it
+			fmt.Fprintf(a.stderr, "these are %d, and there may be more: --limit 0 prints all\n", l.limit)
 		}
 		return err
 	})
@@ -125,13 +125,13 @@ func (a *app) list(ctx context.Context, span client.Span, l *listing) error {
 
 // scan walks through a span, at most to the limit. Entries have no value if only
 // keys are wanted.
-func scan(ctx context.Context, c *client.Client, span client.Span, l *listing) iter.Seq2[client.Entry, error] {
+func scan(ctx context.Context, c *client.Client, span client.Span, l *listFlags) iter.Seq2[client.Entry, error] {
 	return func(yield func(client.Entry, error) bool) {
 		n := 0
 		take := func(e client.Entry, err error) bool {
 			n++
-			l.reached = n == l.limit
-			return yield(e, err) && !l.reached
+			l.limitReached = n == l.limit
+			return yield(e, err) && !l.limitReached
 		}
 		if l.keysOnly {
 			for key, err := range c.ScanKeys(ctx, span, l.fresh.options()...) {
@@ -150,8 +150,8 @@ func scan(ctx context.Context, c *client.Client, span client.Span, l *listing) i
 }
 
 // listDump prints all entries so that load can tell that they are all.
-func (a *app) listDump(entries iter.Seq2[client.Entry, error], _ *listing) error {
-	d, err := a.newDump(a.out)
+func (a *app) listDump(entries iter.Seq2[client.Entry, error], _ *listFlags) error {
+	d, err := a.newDump(a.stdout)
 	if err != nil {
 		return err
 	}
@@ -166,7 +166,7 @@ func (a *app) listDump(entries iter.Seq2[client.Entry, error], _ *listing) error
 	return d.end("")
 }
 
-func (a *app) listRows(entries iter.Seq2[client.Entry, error], l *listing) error {
+func (a *app) listRows(entries iter.Seq2[client.Entry, error], l *listFlags) error {
 	header := []string{"KEY", "VALUE"}
 	if l.keysOnly {
 		header = header[:1]
@@ -189,11 +189,11 @@ func (a *app) listRows(entries iter.Seq2[client.Entry, error], l *listing) error
 
 // listJSON prints one object whose list is written as it arrives, one entry per
 // line.
-func (a *app) listJSON(entries iter.Seq2[client.Entry, error], l *listing) error {
+func (a *app) listJSON(entries iter.Seq2[client.Entry, error], l *listFlags) error {
 	if a.isJSONL() {
 		return a.listJSONL(entries, l)
 	}
-	if _, err := fmt.Fprintf(a.out, "{\"api_version\":%d,\"entries\":[", apiVersion); err != nil {
+	if _, err := fmt.Fprintf(a.stdout, "{\"api_version\":%d,\"entries\":[", apiVersion); err != nil {
 		return err
 	}
 	separator := "\n"
@@ -205,17 +205,17 @@ func (a *app) listJSON(entries iter.Seq2[client.Entry, error], l *listing) error
 		if err != nil {
 			return err
 		}
-		if _, err := fmt.Fprint(a.out, separator, text); err != nil {
+		if _, err := fmt.Fprint(a.stdout, separator, text); err != nil {
 			return err
 		}
 		separator = ",\n"
 	}
-	_, err := fmt.Fprintln(a.out, strings.Repeat("\n", len(separator)-1)+"]}")
+	_, err := fmt.Fprintln(a.stdout, strings.Repeat("\n", len(separator)-1)+"]}")
 	return err
 }
 
 // entry is one entry as an object.
-func (a *app) entry(e *client.Entry, l *listing) object {
+func (a *app) entry(e *client.Entry, l *listFlags) object {
 	o := object{}
 	a.put(o, "key", []byte(e.Key))
 	if !l.keysOnly {
@@ -225,7 +225,7 @@ func (a *app) entry(e *client.Entry, l *listing) object {
 }
 
 // listJSONL prints one object per entry, as it arrives.
-func (a *app) listJSONL(entries iter.Seq2[client.Entry, error], l *listing) error {
+func (a *app) listJSONL(entries iter.Seq2[client.Entry, error], l *listFlags) error {
 	for e, err := range entries {
 		if err != nil {
 			return err

@@ -49,7 +49,7 @@ sequence. A failed assertion ends with exit code 4, and nothing was changed.`,
 				return err
 			}
 			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *ini.Config) error {
-				return a.done(c.Apply(ctx, s))
+				return a.printOutcome(c.Apply(ctx, s))
 			})
 		},
 	}

@@ -7,39 +7,39 @@ import (
 	"sync"
 )
 
-// places has the path of every open file, so that the disk notices when somebody else removes
+// openFiles has the path of every open file, so that the disk notices when somebody else removes
 // or moves one, or mounts another disk there. What is written to it then is lost when the
 // process ends.
-type places struct {
-	mu sync.Mutex
-	of map[*os.File]string
+type openFiles struct {
+	mu    sync.Mutex
+	paths map[*os.File]string
 }
 
 // open opens a file and notes its path.
-func (p *places) open(path string, flags int) (*os.File, error) {
+func (p *openFiles) open(path string, flags int) (*os.File, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f, err := os.OpenFile(path, flags, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	if p.of == nil {
-		p.of = make(map[*os.File]string)
+	if p.paths == nil {
+		p.paths = make(map[*os.File]string)
 	}
-	p.of[f] = path
+	p.paths[f] = path
 	return f, nil
 }
 
 // close forgets a file and closes it.
-func (p *places) close(f *os.File) error {
+func (p *openFiles) close(f *os.File) error {
 	p.mu.Lock()
-	delete(p.of, f)
+	delete(p.paths, f)
 	p.mu.Unlock()
 	return f.Close()
 }
 
 // rename renames a file. An open one at the new path is gone on purpose.
-func (p *places) rename(from, to string) error {
+func (p *openFiles) rename(from, to string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	err := os.Rename(from, to)
@@ -47,16 +47,16 @@ func (p *places) rename(from, to string) error {
 		return err
 	}
 	p.forget(to)
-	for f, path := range p.of {
+	for f, path := range p.paths {
 		if path == from {
-			p.of[f] = to
+			p.paths[f] = to
 		}
 	}
 	return nil
 }
 
 // remove removes a file by the given call.
-func (p *places) remove(path string, unlink func(path string) error) error {
+func (p *openFiles) remove(path string, unlink func(path string) error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	err := unlink(path)
@@ -67,19 +67,19 @@ func (p *places) remove(path string, unlink func(path string) error) error {
 }
 
 // forget forgets the open files of a path. The caller holds mu.
-func (p *places) forget(path string) {
-	for f, at := range p.of {
+func (p *openFiles) forget(path string) {
+	for f, at := range p.paths {
 		if at == path {
-			delete(p.of, f)
+			delete(p.paths, f)
 		}
 	}
 }
 
-// lost is the path of an open file that isn't there any more; "" if all are.
-func (p *places) lost() (first string) {
+// firstMissing is the path of an open file that isn't there any more; "" if all are.
+func (p *openFiles) firstMissing() (first string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for f, path := range p.of {
+	for f, path := range p.paths {
 		open, err := f.Stat()
 		there, err2 := os.Stat(path)
 		gone := errors.Is(err2, fs.ErrNotExist) || err == nil && err2 == nil && !os.SameFile(open, there)

@@ -41,7 +41,7 @@ func fileAdvice(err error) string {
 	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
 		return "let the process open more files (ulimit -n, or LimitNOFILE)"
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return roomAdvice(at.Path)
+		return spaceAdvice(at.Path)
 	case errors.Is(err, syscall.EFBIG):
 		return "let the process write larger files (ulimit -f, or LimitFSIZE)"
 	case errors.Is(err, syscall.EIO):
@@ -50,8 +50,8 @@ func fileAdvice(err error) string {
 	return ""
 }
 
-// roomAdvice says what a file system is short of: df shows room where only inodes are missing.
-func roomAdvice(path string) string {
+// spaceAdvice says what a file system is short of: df shows room where only inodes are missing.
+func spaceAdvice(path string) string {
 	var st unix.Statfs_t
 	if unix.Statfs(filepath.Dir(path), &st) == nil && st.Files > 0 && st.Ffree == 0 && st.Bavail > 0 {
 		return "the file system has no inodes left (df -i): remove files that aren't the node's"
@@ -67,8 +67,8 @@ func permissionAdvice(path string) string {
 		at = "."
 	}
 	for _, part := range splitPath(path) {
-		if !may(at, unix.X_OK) {
-			return belongs(at) + ": let this user pass (chmod o+x), or choose another place"
+		if !canAccess(at, unix.X_OK) {
+			return describeOwner(at) + ": let this user pass (chmod o+x), or choose another place"
 		}
 		next := filepath.Join(at, part)
 		if _, err := os.Stat(next); err != nil {
@@ -81,20 +81,20 @@ func permissionAdvice(path string) string {
 	switch {
 	case err != nil:
 		return ""
-	case me == 0 || may(at, unix.R_OK|unix.W_OK):
+	case me == 0 || canAccess(at, unix.R_OK|unix.W_OK):
 		return "owner and mode of " + at + " allow it: SELinux, AppArmor or the server of a network drive don't"
 	case ownerOf(info) == me:
 		return fmt.Sprintf("its mode is %v: chmod u+rw %s", info.Mode().Perm(), at)
 	case info.IsDir():
-		return fmt.Sprintf("%s: if it is for this only, chown -R %s %s; else choose another one", belongs(at), userName(me), at)
+		return fmt.Sprintf("%s: if it is for this only, chown -R %s %s; else choose another one", describeOwner(at), userName(me), at)
 	}
 	if up, err := os.Stat(dir); err == nil && ownerOf(up) == me { // somebody has worked in it as another user
-		return fmt.Sprintf("%s: chown -R %s %s", belongs(at), userName(me), dir)
+		return fmt.Sprintf("%s: chown -R %s %s", describeOwner(at), userName(me), dir)
 	}
-	return fmt.Sprintf("%s: chown %s %s", belongs(at), userName(me), at)
+	return fmt.Sprintf("%s: chown %s %s", describeOwner(at), userName(me), at)
 }
 
-func may(path string, how uint32) bool {
+func canAccess(path string, how uint32) bool {
 	return unix.Faccessat(unix.AT_FDCWD, path, how, unix.AT_EACCESS) == nil
 }
 
@@ -103,7 +103,7 @@ func splitPath(path string) []string {
 	return strings.FieldsFunc(filepath.Clean(path), func(r rune) bool { return r == filepath.Separator })
 }
 
-func belongs(path string) string {
+func describeOwner(path string) string {
 	owner := "another user"
 	if info, err := os.Stat(path); err == nil {
 		owner = userName(ownerOf(info))

@@ -19,30 +19,30 @@ func (a *app) dataVerbs() []*cobra.Command {
 	}
 }
 
-// freshness are the flags of reads.
-type freshness struct {
-	local   bool
-	atLeast int64
+// readFlags are the flags of reads.
+type readFlags struct {
+	local    bool
+	minStamp int64
 }
 
-func (f *freshness) add(c *cobra.Command) {
+func (f *readFlags) register(c *cobra.Command) {
 	c.Flags().BoolVar(&f.local, "local", false, "any node may answer, however stale it is")
-	c.Flags().Int64Var(&f.atLeast, "at-least", 0, "any node may answer that has applied the log up to this stamp")
+	c.Flags().Int64Var(&f.minStamp, "at-least", 0, "any node may answer that has applied the log up to this stamp")
 	c.MarkFlagsMutuallyExclusive("local", "at-least")
 }
 
-func (f *freshness) options() []client.ReadOption {
+func (f *readFlags) options() []client.ReadOption {
 	switch {
 	case f.local:
 		return []client.ReadOption{client.Local()}
-	case f.atLeast > 0:
-		return []client.ReadOption{client.AtLeast(client.Stamp(f.atLeast))}
+	case f.minStamp > 0:
+		return []client.ReadOption{client.AtLeast(client.Stamp(f.minStamp))}
 	}
 	return nil
 }
 
 func (a *app) getVerb() *cobra.Command {
-	var fresh freshness
+	var fresh readFlags
 	var raw bool
 	c := &cobra.Command{
 		Use:   "get KEY",
@@ -66,7 +66,7 @@ func (a *app) getVerb() *cobra.Command {
 			})
 		},
 	}
-	fresh.add(c)
+	fresh.register(c)
 	c.Flags().BoolVar(&raw, "raw", false, "print the bytes of the value and nothing else")
 	return c
 }
@@ -79,18 +79,18 @@ func (a *app) printValue(key string, value []byte, raw bool) error {
 		return a.json(o)
 	}
 	if raw || !a.flags.hex && !a.flags.base64 {
-		if _, err := a.out.Write(value); err != nil || raw {
+		if _, err := a.stdout.Write(value); err != nil || raw {
 			return err
 		}
-		_, err := fmt.Fprintln(a.out)
+		_, err := fmt.Fprintln(a.stdout)
 		return err
 	}
-	_, err := fmt.Fprintln(a.out, a.show(value))
+	_, err := fmt.Fprintln(a.stdout, a.show(value))
 	return err
 }
 
-// done ends an update: nothing in text, {"ok":true} in JSON.
-func (a *app) done(err error) error {
+// printOutcome ends an update: nothing in text, {"ok":true} in JSON.
+func (a *app) printOutcome(err error) error {
 	if err != nil || !a.isJSON() {
 		return err
 	}
@@ -116,7 +116,7 @@ func (a *app) setVerb() *cobra.Command {
 				return err
 			}
 			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *ini.Config) error {
-				return a.done(c.Set(ctx, key, value))
+				return a.printOutcome(c.Set(ctx, key, value))
 			})
 		},
 	}
@@ -135,7 +135,7 @@ func (a *app) deleteVerb() *cobra.Command {
 				return err
 			}
 			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *ini.Config) error {
-				return a.done(c.Delete(ctx, key))
+				return a.printOutcome(c.Delete(ctx, key))
 			})
 		},
 	}
@@ -167,7 +167,7 @@ removes everything, needs --yes.`,
 				if a.isJSON() {
 					return a.json(object{"deleted": n})
 				}
-				_, err = fmt.Fprintln(a.out, n)
+				_, err = fmt.Fprintln(a.stdout, n)
 				return err
 			})
 		},
@@ -249,7 +249,7 @@ func (a *app) printSwap(key string, before client.Option, swapped bool) error {
 		}
 		err = a.json(o)
 	} else if before.Some {
-		_, err = fmt.Fprintln(a.out, a.show(before.Bytes))
+		_, err = fmt.Fprintln(a.stdout, a.show(before.Bytes))
 	}
 	if !swapped {
 		err = errors.Join(err, errNotSwapped)
