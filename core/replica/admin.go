@@ -7,9 +7,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// admin holds the requests of operators that take a while.
-type admin struct {
-	tickets     map[core.Ticket]any // of HandOver (a *handOver), Waive and ChangeMembers
+// adminOrders holds the requests of operators that take a while.
+type adminOrders struct {
+	byID        map[core.Ticket]any // tags of the orders that await the node's Outcome; a *handOver for a hand-over
 	handOvers   []*handOver         // to be tried again
 	checkpoints []checkpointWait
 	collapse    *collapse
@@ -17,20 +17,20 @@ type admin struct {
 
 // checkpointWait is a request for a checkpoint of what is applied now.
 type checkpointWait struct {
-	tag   any
-	at    core.Instance // the newest checkpoint must reach this
-	twice bool          // and the older one too
-	room  bool          // for room on the disk: the running collapse, if any, has its own
+	tag      any
+	instance core.Instance // the newest checkpoint must reach this
+	both     bool          // the older checkpoint must reach it too, so that the log below can be removed
+	forSpace bool          // requested by checkpointForSpace, not by an operator
 }
 
-// collapse shortens the log, once for all who have ordered it meanwhile.
+// collapse is a running truncation of the log. All orders that arrive meanwhile share it.
 type collapse struct {
 	orders   []collapseOrder
-	leave    int // the fewest files that one of them leaves
-	removing bool
+	leave    int  // how many files stay: the minimum over the orders
+	removing bool // both checkpoints are written, and files are being removed
 }
 
-// collapseOrder is one operator's request. Each of its steps is told once.
+// collapseOrder is one operator's request, with the last step that was reported to it.
 type collapseOrder struct {
 	tag         any
 	step, steps int
@@ -38,18 +38,19 @@ type collapseOrder struct {
 
 // Waive takes a datacentre out of the locality rule, or back in.
 func (r *Replica) Waive(now core.Instant, datacentre string, waived bool, tag any) {
-	r.step(now, core.Waive{Datacentre: datacentre, Waived: waived, Ticket: r.ticketFor(tag)})
+	r.step(now, core.Waive{Datacentre: datacentre, Waived: waived, Ticket: r.registerOrder(tag)})
 }
 
 // ChangeMembers takes the next step towards an order, and answers at once: without an error if it
 // is done, with a *Pending if it is to be repeated, else with why it is refused.
 func (r *Replica) ChangeMembers(now core.Instant, order core.Order, tag any) {
-	r.step(now, core.ChangeMembers{Order: order, Ticket: r.ticketFor(tag)})
+	r.step(now, core.ChangeMembers{Order: order, Ticket: r.registerOrder(tag)})
 }
 
 // Pending is the answer to an order that is under way.
 type Pending struct{ WaitsFor string }
 
+// Error says what the order waits for.
 func (p *Pending) Error() string { return p.WaitsFor }
 
 // Refused is the answer to an operator's request that the node doesn't carry out.
@@ -67,35 +68,19 @@ func RefusedFor(err error, reason core.Reason) bool {
 	return errors.As(err, &r) && r.Reason == reason
 }
 
-// Meet returns the seat of a node that speaks to this one, a new seat if neither file nor log
-// has named it; core.NoSeat if that is no name.
-func (r *Replica) Meet(now core.Instant, name string) core.Seat {
-	r.step(now, core.Meet{Name: name})
-	return r.node.SeatOf(name)
+// registerOrder gives an operator's order a request id, by which onOutcome finds its tag.
+func (r *Replica) registerOrder(tag any) core.Ticket {
+	r.proposals.lastID++
+	r.orders.byID[r.proposals.lastID] = tag
+	return r.proposals.lastID
 }
 
-// Peers returns the table of seats.
-func (r *Replica) Peers() []core.Peer { return r.node.Peers() }
-
-// seatPeers follows a change of that table, and tells the host.
-func (r *Replica) seatPeers() {
-	r.out.Peers = r.node.Peers()
-	r.upkeep.fed = append(r.upkeep.fed, make([]feeding, len(r.out.Peers)-len(r.upkeep.fed))...)
-}
-
-// ticketFor numbers an administrative request.
-func (r *Replica) ticketFor(tag any) core.Ticket {
-	r.flights.next++
-	r.admin.tickets[r.flights.next] = tag
-	return r.flights.next
-}
-
-func (r *Replica) outcome(now core.Instant, o core.Outcome) {
-	tag, ok := r.admin.tickets[o.Ticket]
+func (r *Replica) onOutcome(now core.Instant, o core.Outcome) {
+	tag, ok := r.orders.byID[o.Ticket]
 	if !ok {
 		return
 	}
-	delete(r.admin.tickets, o.Ticket)
+	delete(r.orders.byID, o.Ticket)
 	var err error
 	if o.Reason == core.ReasonPending {
 		err = &Pending{o.Text}
@@ -103,7 +88,7 @@ func (r *Replica) outcome(now core.Instant, o core.Outcome) {
 		err = &Refused{o.Reason, o.Text}
 	}
 	if h, is := tag.(*handOver); is {
-		r.triedHandOver(now, h, err)
+		r.onHandOverOutcome(now, h, err)
 		return
 	}
 	r.answer(Answer{Tag: tag, Err: err})
@@ -112,102 +97,102 @@ func (r *Replica) outcome(now core.Instant, o core.Outcome) {
 // Checkpoint writes what is applied to the tree now; its Answer comes when that
 // is durable.
 func (r *Replica) Checkpoint(tag any) {
-	r.admin.checkpoints = append(r.admin.checkpoints, checkpointWait{tag: tag, at: r.applier.applied})
+	r.orders.checkpoints = append(r.orders.checkpoints, checkpointWait{tag: tag, instance: r.applier.applied})
 }
 
-// Collapse shortens the log to leave files, as far as nothing needs what goes:
-// two checkpoints, then the files one by one, each a step of progress. An order that
-// comes while the log is being shortened joins in.
+// Collapse shortens the log to leave files, but keeps what is still needed. It writes two
+// checkpoints, then removes the files one by one, and reports each as a step of Progress. An
+// order that arrives during a collapse joins it.
 func (r *Replica) Collapse(leave int, tag any) {
 	if leave < 1 {
 		r.answer(Answer{Tag: tag, Err: fmt.Errorf("a log of %d files can't be: at least 1 stays", leave)})
 		return
 	}
-	c := r.admin.collapse
+	c := r.orders.collapse
 	if c == nil {
 		c = &collapse{leave: leave}
-		r.admin.collapse = c
-		r.admin.checkpoints = append(r.admin.checkpoints, checkpointWait{at: r.applier.applied, twice: true})
+		r.orders.collapse = c
+		r.orders.checkpoints = append(r.orders.checkpoints, checkpointWait{instance: r.applier.applied, both: true})
 	}
 	c.leave = min(c.leave, leave)
 	o := collapseOrder{tag: tag, steps: 2 + max(0, r.log.Stats().Segments-leave)}
 	r.answer(Answer{Tag: tag, Progress: &Progress{Steps: o.steps}})
 	c.orders = append(c.orders, o)
 	if c.removing {
-		r.collapseStep(c, func(*collapseOrder) int { return 2 })
+		r.reportCollapseSteps(c, func(*collapseOrder) int { return 2 })
 	}
 }
 
 // tickAdmin drives the checkpoints that operators wait for.
 func (r *Replica) tickAdmin(now core.Instant) {
-	if r.rebuilding && r.stopping.on { // no snapshot is taken any more: there is nothing to write
+	if r.rebuilding && r.stopping.begun { // a stopping node fetches no snapshot, so there is nothing to write
 		r.answerCheckpoints()
 	}
-	if len(r.admin.checkpoints) == 0 || r.applier.busy || r.quiet() || r.rebuilding {
+	if len(r.orders.checkpoints) == 0 || r.applier.busy || r.quiescing() || r.rebuilding {
 		return
 	}
 	newest, older := r.sm.Checkpoints()
-	left := r.admin.checkpoints[:0]
-	for _, w := range r.admin.checkpoints {
+	left := r.orders.checkpoints[:0]
+	for _, w := range r.orders.checkpoints {
 		switch {
-		case newest < w.at || w.twice && (older < w.at || !r.ckpt.written):
+		case newest < w.instance || w.both && (older < w.instance || !r.checkpointer.written):
 			left = append(left, w)
-		case w.room: // upkeep removes what may go now
-		case w.twice:
+		case w.forSpace: // upkeep removes what may go now
+		case w.both:
 			r.beginRemoving(now)
 		default:
 			r.answer(Answer{Tag: w.tag})
 		}
 	}
-	clear(r.admin.checkpoints[len(left):])
-	r.admin.checkpoints = left
-	if len(left) == 0 || r.sm.Frozen() != 0 || r.ckpt.busy {
+	clear(r.orders.checkpoints[len(left):])
+	r.orders.checkpoints = left
+	if len(left) == 0 || r.sm.Frozen() != 0 || r.checkpointer.busy {
 		return
 	}
 	if r.sm.Freeze() {
 		r.noteApplied(now)
-		r.ckpt.at = now
+		r.checkpointer.nextSliceAt = now
 		return
 	}
-	// Both checkpoints are of the present state, but were found, not written, by this
-	// process: they allow nothing to be removed, so nothing is. Or a snapshot of less than was
-	// applied at the request took the place of that, and is durable.
+	// There is nothing to freeze. Either both checkpoints have the present state but were written
+	// by an earlier process, in which case no log is removed. Or an older snapshot has replaced
+	// the state since the request, and is durable already.
 	r.answerCheckpoints()
 	r.beginRemoving(now)
 }
 
-// answerCheckpoints tells those who wait for a checkpoint that there is no more to write.
+// answerCheckpoints ends all requests for checkpoints, when there is nothing more to write.
 func (r *Replica) answerCheckpoints() {
-	for _, w := range r.admin.checkpoints {
-		if !w.twice {
+	for _, w := range r.orders.checkpoints {
+		if !w.both {
 			r.answer(Answer{Tag: w.tag})
 		}
 	}
-	clear(r.admin.checkpoints)
-	r.admin.checkpoints = r.admin.checkpoints[:0]
+	clear(r.orders.checkpoints)
+	r.orders.checkpoints = r.orders.checkpoints[:0]
 }
 
 func (r *Replica) beginRemoving(now core.Instant) {
-	if c := r.admin.collapse; c != nil {
+	if c := r.orders.collapse; c != nil {
 		c.removing = true
-		r.collapseStep(c, func(*collapseOrder) int { return 2 })
-		r.upkeep.at = now
+		r.reportCollapseSteps(c, func(*collapseOrder) int { return 2 })
+		r.upkeep.dueAt = now
 	}
 }
 
-// removed counts a finished piece of upkeep as a step of the running collapse.
-func (r *Replica) removed(now core.Instant) {
-	if c := r.admin.collapse; c != nil && c.removing {
-		if left := r.log.Collapsible(r.kept(now), c.leave); left == 0 {
-			r.collapsed()
+// noteCollapseProgress counts a finished piece of upkeep as a step of the running collapse.
+func (r *Replica) noteCollapseProgress(now core.Instant) {
+	if c := r.orders.collapse; c != nil && c.removing {
+		if left := r.log.Collapsible(r.logNeededFrom(now), c.leave); left == 0 {
+			r.finishCollapse()
 		} else {
-			r.collapseStep(c, func(o *collapseOrder) int { return o.steps - left })
+			r.reportCollapseSteps(c, func(o *collapseOrder) int { return o.steps - left })
 		}
 	}
 }
 
-// collapseStep tells every order the steps up to the one that reached gives for it.
-func (r *Replica) collapseStep(c *collapse, reached func(o *collapseOrder) int) {
+// reportCollapseSteps sends each order a Progress for every new step up to reached(order).
+func (r *Replica) reportCollapseSteps(c *collapse, reached func(o *collapseOrder) int) {
 	for i := range c.orders {
 		o := &c.orders[i]
 		for step := min(reached(o), o.steps); o.step < step; {
@@ -217,14 +202,14 @@ func (r *Replica) collapseStep(c *collapse, reached func(o *collapseOrder) int) 
 	}
 }
 
-// collapsed ends the running collapse: nothing more can go.
-func (r *Replica) collapsed() {
-	c := r.admin.collapse
+// finishCollapse ends a collapse that is removing files, and answers its orders.
+func (r *Replica) finishCollapse() {
+	c := r.orders.collapse
 	if c == nil || !c.removing {
 		return
 	}
-	r.collapseStep(c, func(o *collapseOrder) int { return o.steps })
-	r.admin.collapse = nil
+	r.reportCollapseSteps(c, func(o *collapseOrder) int { return o.steps })
+	r.orders.collapse = nil
 	for _, o := range c.orders {
 		r.answer(Answer{Tag: o.tag})
 	}

@@ -10,11 +10,11 @@ import (
 // and the host look inside.
 type Result = any
 
-// View is an immutable state of the state machine, for many readers at once; it
-// is counted, see core.View.
+// View is an immutable state of the state machine, for many readers at once. It is reference
+// counted; see core.View.
 type View = core.View
 
-// StateMachine is what a Replica drives; the contract stands in core.
+// StateMachine is what a Replica drives; the contract is in core.
 type StateMachine = core.StateMachine
 
 // Errors of answers; test with errors.Is.
@@ -41,7 +41,7 @@ type Answer struct {
 	Tag    any // as given with the request
 	Result Result
 	View   View
-	// Progress is a step of a long request, which an Answer without one ends.
+	// Progress is set in the interim answers of a long request. The final Answer has none.
 	Progress *Progress
 	// Instance in which the update was applied, or up to which View has applied.
 	Instance core.Instance
@@ -53,33 +53,33 @@ type Progress struct{ Step, Steps int }
 
 // Output is what the host does after it has drained its inputs, in this order.
 type Output struct {
-	// Version is what the cluster speaks, since an instance: a peer that speaks less gets
-	// and gives nothing from here on.
+	// Version is the cluster's protocol version, in force from instance Since on. The host
+	// exchanges no more messages with a peer that only speaks older versions.
 	Version byte
 	Since   core.Instance
 	Peers   []core.Peer     // the table of seats, at first and whenever it has changed; else nil
 	Send    []core.Envelope // to the peers; consecutive ones to a seat share a frame
 	Jobs    []*Job          // to run, each on a goroutine of its kind, then Finish
 	Answers []Answer
-	Wake    core.Instant // Flush again at this instant at the latest
-	// Fatal asks the host to stop externalizing and exit: a sync failed, or own
-	// state is wrong. Everything else in this Output is void.
+	Wake    core.Instant // call Flush again at this time at the latest
+	// Fatal asks the host to send nothing more and exit: a sync failed, or the node's state is
+	// broken. The host must ignore the rest of this Output.
 	Fatal error
 }
 
-// JobKind says on which goroutine a Job runs. Jobs of a kind run in order; at
-// most one is out at a time, except JobRead and looks at the free space (JobUpkeep).
+// JobKind says on which goroutine a Job runs. Jobs of a kind run in order. At most one of a
+// kind is outstanding, except for JobRead and for checks of the free space (JobUpkeep).
 type JobKind uint8
 
 // The kinds of jobs.
 const (
 	JobSync       JobKind = iota // append and sync the log
 	JobApply                     // apply a run of instances
-	JobRead                      // read the log for a peer
-	JobCheckpoint                // a slice of a checkpoint, or of looking after the tree
+	JobRead                      // read the log, for a peer or to apply it
+	JobCheckpoint                // a slice of a checkpoint, or of upkeep of the store's file
 	JobUpkeep                    // compress, remove or prepare a piece of the log
 	JobExport                    // read a chunk of a snapshot for a peer
-	JobImport                    // take a chunk of a snapshot in
+	JobImport                    // import a chunk of a snapshot, or put the snapshot in place
 	jobKinds
 )
 
@@ -88,6 +88,7 @@ const JobKinds = int(jobKinds)
 
 var jobNames = [...]string{"sync", "apply", "read", "checkpoint", "upkeep", "export", "import"}
 
+// String returns the name of the kind.
 func (k JobKind) String() string { return jobNames[k] }
 
 // Job is work that may take time. Run touches nothing that the Replica's owner

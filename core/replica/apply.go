@@ -16,93 +16,69 @@ const applyBytes = 4 << 20
 type applier struct {
 	commit  core.Instance // apply through here
 	applied core.Instance
-	busy    bool
+	busy    bool // an apply job, or the read of its entries, is running
 
-	view   View          // counted once for the published pair; nil: none
-	viewAt core.Instance // what view shows; older than applied while nobody reads
-	readBy int           // apply jobs that still take a view for readers seen lately
+	view         View          // holds one reference on behalf of the published readState; nil: none
+	viewInstance core.Instance // the last instance that view includes
+	viewJobsLeft int           // how many more apply jobs make a view without a further read
 }
 
-// fresh returns the view if it shows everything applied, else nil.
-func (a *applier) fresh() View {
-	if a.viewAt != a.applied {
+// currentView returns the view if it shows everything applied, else nil.
+func (a *applier) currentView() View {
+	if a.viewInstance != a.applied {
 		return nil
 	}
 	return a.view
 }
 
-// take makes v the view, which the applier releases when the next one comes. The
-// caller publishes, so that no pair is left with the old one.
-func (a *applier) take(v View, at core.Instance) (old View) {
-	old, a.view, a.viewAt = a.view, v, at
+// swapView replaces the view and returns the old one. The caller must publish before it
+// releases the old view, so that the published readState never keeps a dead one.
+func (a *applier) swapView(v View, at core.Instance) (old View) {
+	old, a.view, a.viewInstance = a.view, v, at
 	return old
 }
 
-// show replaces the published view.
-func (r *Replica) show(v View, at core.Instance) {
-	old := r.applier.take(v, at)
-	r.publish()
-	if old != nil {
-		old.Release()
-	}
-}
-
-// viewsPerReader is for how many apply jobs a reader is expected to come again.
-const viewsPerReader = 256
-
-// freshen takes a view for readers that came while none was being taken.
-func (r *Replica) freshen() {
-	a := &r.applier
-	if r.reads.wanted.Load() {
-		r.reads.wanted.Store(false)
-		a.readBy = viewsPerReader
-	}
-	wanted := a.readBy == viewsPerReader || len(r.waiting)+len(r.locals) > 0
-	if wanted && !a.busy && r.readable() && a.fresh() == nil {
-		r.show(r.sm.View(), a.applied)
-	}
-}
-
-// appliedEntry is what one job made: results only where somebody waits for them.
-type appliedEntry struct {
+// appliedInstance is the outcome of applying one instance. It has results only if clients wait
+// for them.
+type appliedInstance struct {
 	instance core.Instance
 	ballot   core.Ballot
 	results  []Result
 }
 
-// drop lets go of results that nobody gets.
-func (e *appliedEntry) drop() {
+// releaseResults releases results that no client will get.
+func (e *appliedInstance) releaseResults() {
 	for _, result := range e.results {
 		core.ReleaseResult(result)
 	}
 }
 
-// applying is an apply job.
-type applying struct {
-	sm      StateMachine
-	entries []core.Entry
-	wanted  []bool // whether somebody waits for the results
-	view    View   // taken at the end, if take
-	take    bool
-	done    []appliedEntry
-	err     error
+// applyJob applies consecutive chosen entries to the state machine.
+type applyJob struct {
+	sm       StateMachine
+	entries  []core.Entry
+	wanted   []bool // per entry, whether clients wait for its results
+	view     View   // made after the last entry, if makeView is set
+	makeView bool
+	done     []appliedInstance
+	err      error
 }
 
-// startApply begins the next run of instances: from memory where the log still
-// has them there, else a read job comes first.
+// startApply starts to apply the next chosen instances. If they are no longer in the log's
+// cache, a read job fetches them first.
 func (r *Replica) startApply() {
 	a := &r.applier
-	if a.busy || a.applied >= a.commit || r.quiet() || r.rebuilding || r.full {
+	if a.busy || a.applied >= a.commit || r.quiescing() || r.rebuilding || r.memoryFull {
 		return
 	}
 	a.busy = true
-	most := r.log.Piece(applyBytes)
-	if entries := r.log.Cached(a.applied+1, a.commit, most); len(entries) > 0 {
-		r.applyJob(entries)
+	maxBytes := r.log.Piece(applyBytes)
+	if entries := r.log.Cached(a.applied+1, a.commit, maxBytes); len(entries) > 0 {
+		r.startApplyJob(entries)
 		return
 	}
-	read := r.log.NextRead(a.applied+1, a.commit, most)
-	r.job(JobRead, read.Run, func(now core.Instant) { r.finishReplayRead(now, read) })
+	read := r.log.NextRead(a.applied+1, a.commit, maxBytes)
+	r.startJob(JobRead, read.Run, func(now core.Instant) { r.finishReplayRead(now, read) })
 }
 
 func (r *Replica) finishReplayRead(now core.Instant, read *tlog.ReadJob) {
@@ -114,26 +90,26 @@ func (r *Replica) finishReplayRead(now core.Instant, read *tlog.ReadJob) {
 		case errors.Is(err, tlog.ErrCollapsed):
 			r.rebuild(now)
 		default:
-			r.giveUp(now, fmt.Errorf("chosen instance %d can't be read from the log: %w", r.applier.applied+1, err))
+			r.stopWithError(now, fmt.Errorf("chosen instance %d can't be read from the log: %w", r.applier.applied+1, err))
 		}
 		return
 	}
-	r.applyJob(entries)
+	r.startApplyJob(entries)
 }
 
-func (r *Replica) applyJob(entries []core.Entry) {
-	j := &applying{sm: r.sm, entries: entries, wanted: make([]bool, len(entries)),
-		done: make([]appliedEntry, 0, len(entries)), take: r.applier.readBy > 0 && r.readable()}
+func (r *Replica) startApplyJob(entries []core.Entry) {
+	j := &applyJob{sm: r.sm, entries: entries, wanted: make([]bool, len(entries)),
+		done: make([]appliedInstance, 0, len(entries)), makeView: r.applier.viewJobsLeft > 0 && r.readable()}
 	for k := range entries {
-		j.wanted[k] = r.flights.byInstance[entries[k].Instance] != nil
+		j.wanted[k] = r.proposals.byInstance[entries[k].Instance] != nil
 	}
-	if j.take {
-		r.applier.readBy--
+	if j.makeView {
+		r.applier.viewJobsLeft--
 	}
-	r.job(JobApply, j.run, func(now core.Instant) { r.finishApply(now, j) })
+	r.startJob(JobApply, j.run, func(now core.Instant) { r.finishApply(now, j) })
 }
 
-func (j *applying) run() {
+func (j *applyJob) run() {
 	for k := range j.entries {
 		e := &j.entries[k]
 		results, err := j.sm.Apply(e.Instance, e.Value, j.wanted[k])
@@ -141,60 +117,62 @@ func (j *applying) run() {
 			j.err = err
 			return
 		}
-		j.done = append(j.done, appliedEntry{instance: e.Instance, ballot: e.Ballot, results: results})
+		j.done = append(j.done, appliedInstance{instance: e.Instance, ballot: e.Ballot, results: results})
 		if j.sm.Full() {
 			break // the rest waits for the running checkpoint
 		}
 	}
-	if j.take {
+	if j.makeView {
 		j.view = j.sm.View()
 	}
 }
 
-// finishApply publishes the new view before it answers anybody from it.
-func (r *Replica) finishApply(now core.Instant, j *applying) {
+// finishApply publishes the new state before it answers the clients, so that a read that
+// follows an answer sees the update.
+func (r *Replica) finishApply(now core.Instant, j *applyJob) {
 	r.applier.busy = false
 	if j.err != nil {
 		failed := r.applier.applied + 1 + core.Instance(len(j.done))
 		for k := range j.done {
-			j.done[k].drop()
+			j.done[k].releaseResults()
 		}
-		r.giveUp(now, fmt.Errorf("the store can't be read while instance %d is applied, so this node stops: %w", failed, j.err))
+		r.stopWithError(now, fmt.Errorf("the store can't be read while instance %d is applied, so this node stops: %w", failed, j.err))
 		return
 	}
 	r.applier.applied = j.done[len(j.done)-1].instance
-	if j.view != nil && !r.readable() { // a verdict came while the job was out
+	if j.view != nil && !r.readable() { // a verdict came while the job ran
 		j.view.Release()
 		j.view = nil
 	}
-	// Without a new one nothing is shown until somebody asks: a stale view that is
-	// kept for nobody would keep every page that is freed meanwhile.
-	if old := r.applier.take(j.view, r.applier.applied); old != nil {
+	// The old view goes even if the job made no new one: an unused stale view would pin every page
+	// that is freed meanwhile.
+	if old := r.applier.swapView(j.view, r.applier.applied); old != nil {
 		defer old.Release()
 	}
 	r.step(now, core.Applied{Through: r.applier.applied})
 	r.noteApplied(now)
 	for k := range j.done {
-		r.answerFlight(&j.done[k])
+		r.answerProposal(&j.done[k])
 	}
 }
 
-// answerFlight answers the clients whose value was chosen at this instance. An entry of
-// another ballot may be theirs as well, or a client's of another node that asked for the
-// same: what became of their own is unknown, and two may not both hear of one success.
-func (r *Replica) answerFlight(e *appliedEntry) {
-	fl := r.flights.byInstance[e.instance]
-	if fl == nil {
-		e.drop()
+// answerProposal answers the clients whose updates were proposed at this instance. If the
+// chosen entry has another ballot, their outcome is unknown even if the bytes are equal: a
+// client of another master may have sent the same update, and only one of the two may be told
+// of success.
+func (r *Replica) answerProposal(e *appliedInstance) {
+	prop := r.proposals.byInstance[e.instance]
+	if prop == nil {
+		e.releaseResults()
 		return
 	}
-	r.flights.take(fl.Ticket)
-	if e.results == nil || fl.Ballot != e.ballot {
-		e.drop()
-		r.fail(fl, ErrOutcomeUnknown)
+	r.proposals.remove(prop.Ticket)
+	if e.results == nil || prop.Ballot != e.ballot {
+		e.releaseResults()
+		r.failProposal(prop, ErrOutcomeUnknown)
 		return
 	}
-	for k, tag := range fl.tags {
+	for k, tag := range prop.tags {
 		r.answer(Answer{Tag: tag, Result: e.results[k], Instance: e.instance})
 	}
 }

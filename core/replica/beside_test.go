@@ -32,7 +32,7 @@ func (b *bench) runBeside(k int) {
 // Upkeep of the store's file asks for slices all the time, also when a job has just
 // frozen a state and is not back. Were it written before the log has it, a node that
 // crashes then would find a log that ends below its store, and never start again.
-func TestReplica_WhatIsFrozenWhileASliceIsAskedForWaitsForTheLog(t *testing.T) {
+func TestReplica_AStateFrozenByARunningApplyJobWaitsForTheLogSync(t *testing.T) {
 	b := newBench(t, 3, func(b *bench) { b.freeze = 10 })
 	m := b.elect()
 	f := (m + 1) % 3

@@ -9,166 +9,178 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// retryFull is how long work that found the disk full waits before it is tried
+// diskFullRetry is how long work that found the disk full waits before it is tried
 // again.
-const retryFull = 250 * time.Millisecond
+const diskFullRetry = 250 * time.Millisecond
 
 // maxPause bounds the pause between two slices of a checkpoint.
 const maxPause = 50 * time.Millisecond
 
-// After a checkpoint the store's file is left alone for restFactor times as long as
-// it took, at most maxRest: under load the next one comes soon, and uses the pages
-// that upkeep would move and cut off. After a start it rests for maxRest, since the load
-// of before may go on.
+// After a checkpoint, upkeep of the store's file rests for restFactor times as long as the
+// checkpoint took, at most maxRest: under load the next checkpoint comes soon, and reuses the
+// free pages that upkeep would cut off. After a start it rests for maxRest, since the earlier
+// load may resume.
 const (
 	restFactor = 4
 	maxRest    = time.Minute
 )
 
-// checkpoints drives the state machine's checkpoints in slices, beside traffic.
-type checkpoints struct {
-	frozen   core.Instance // the state that waits to be written, or is being written
-	position core.Position // the log must be durable through here before it is begun
-	busy     bool          // a slice is out
-	begun    core.Instant  // when it was handed out
-	at       core.Instant  // the next slice not before this
-	first    core.Instant  // when the running checkpoint's first slice was handed out; Never: none runs
-	rested   core.Instant  // no upkeep of the store's file before this
-	more     bool          // there may be work
-	dirty    core.Instant  // since when there are changes that no freeze point has; Never: none
-	written  bool          // this process has finished a checkpoint
-	newest   core.Instance // as last seen
-	slices   uint64
+// checkpointer drives the state machine's checkpoints in slices, beside traffic.
+type checkpointer struct {
+	immutable      core.Instance // instance of the immutable state that is to be written, or is being written; 0: none
+	position       core.Position // the log must be durable through here first, or a crash could leave the store ahead of the log
+	busy           bool          // a slice is running
+	sliceStartedAt core.Instant  // when the latest slice started
+	nextSliceAt    core.Instant  // no slice starts earlier; Never: it waits for a sync of the log
+	startedAt      core.Instant  // when the running checkpoint's first slice started; Never: none runs
+	restUntil      core.Instant  // no upkeep of the store's file before this
+	mayHaveWork    bool          // the state machine is worth asking for a slice
+	dirtySince     core.Instant  // since when changes have waited for a freeze point; Never: none do
+	written        bool          // this process has finished a checkpoint
+	newest         core.Instance // instance of the newest checkpoint, as last seen
+	slices         uint64
 }
 
-func (c *checkpoints) init(sm StateMachine, now core.Instant) {
-	c.at, c.rested, c.dirty, c.first, c.more = now, now.Add(maxRest), core.Never, core.Never, true
+func (c *checkpointer) init(sm StateMachine, now core.Instant) {
+	c.nextSliceAt, c.restUntil, c.dirtySince, c.startedAt, c.mayHaveWork = now, now.Add(maxRest), core.Never, core.Never, true
 	c.newest, _ = sm.Checkpoints()
 }
 
-// tendSoon ends the rest of the store's file: what it can give back is wanted now.
-func (c *checkpoints) tendSoon(now core.Instant) {
-	if c.at == c.rested {
-		c.at = now
+// endRest lets upkeep of the store's file begin at once, because the space that it frees is
+// needed.
+func (c *checkpointer) endRest(now core.Instant) {
+	if c.nextSliceAt == c.restUntil {
+		c.nextSliceAt = now
 	}
-	c.rested = min(c.rested, now)
+	c.restUntil = min(c.restUntil, now)
 }
 
-// noteApplied looks, between two apply jobs, whether a state was frozen, and
-// gathers what the state machine has to say.
+// noteApplied reads what has changed in the state machine: its memory, a new immutable state,
+// unfrozen changes, new digests. No apply job may be running.
 func (r *Replica) noteApplied(now core.Instant) {
-	c := &r.ckpt
-	r.full = r.sm.Full()
-	r.judgeSpace(now)
-	if f := r.sm.Frozen(); f != 0 && f != c.frozen {
-		c.frozen, c.position, c.more = f, r.appended, true
-		if c.at == c.rested {
-			c.at = now // it need not wait for what the rest is for
+	c := &r.checkpointer
+	r.memoryFull = r.sm.Full()
+	r.evaluateSpace(now)
+	if f := r.sm.Frozen(); f != 0 && f != c.immutable {
+		c.immutable, c.position, c.mayHaveWork = f, r.appended, true
+		if c.nextSliceAt == c.restUntil {
+			c.nextSliceAt = now // the rest delays only upkeep, never a checkpoint
 		}
 	}
 	switch dirty := r.sm.Dirty(); {
 	case !dirty:
-		c.dirty = core.Never
-	case c.dirty == core.Never:
-		c.dirty = now
+		c.dirtySince = core.Never
+	case c.dirtySince == core.Never:
+		c.dirtySince = now
 	}
-	r.tellMarks(now)
+	r.reportDigests(now)
 }
 
-// tellMarks gives new digests to the node, which compares them with its peers'.
-func (r *Replica) tellMarks(now core.Instant) {
+// reportDigests gives new digests to the node, which compares them with its peers'.
+func (r *Replica) reportDigests(now core.Instant) {
 	if marks := r.sm.Marks(); len(marks) > 0 {
 		r.step(now, core.Marks{Marks: marks})
 	}
 }
 
-// freezeDue proposes a freeze point when changes have waited for one for long.
-func (r *Replica) freezeDue(now core.Instant) {
-	c := &r.ckpt
-	if c.dirty == core.Never || now < c.dirty.Add(r.cfg.CheckpointPeriod) || r.node.Room() == 0 {
-		return // the next master does it at once
+// freezeDue is when proposeFreeze has something to do. A follower tracks dirtySince too, so
+// that it proposes an overdue freeze point as soon as it is master.
+func (r *Replica) freezeDue() core.Instant {
+	if r.checkpointer.dirtySince == core.Never || r.node.Room() == 0 {
+		return core.Never
+	}
+	return r.checkpointer.dirtySince.Add(r.cfg.CheckpointPeriod)
+}
+
+// proposeFreeze proposes a freeze point once changes have waited for a CheckpointPeriod.
+func (r *Replica) proposeFreeze(now core.Instant) {
+	c := &r.checkpointer
+	if now < r.freezeDue() {
+		return
 	}
 	if !r.applier.busy && r.sm.Frozen() == 0 {
 		r.step(now, core.Freeze{})
 	}
-	c.dirty = now // asked again after a period if it leads to nothing
+	c.dirtySince = now // try again after a period if no freeze point results
 }
 
-// startSlice hands out the next slice, if it is time.
+// sliceDue is when startSlice has something to do.
+func (r *Replica) sliceDue() core.Instant {
+	if r.checkpointer.busy || !r.checkpointer.mayHaveWork || r.quiescing() {
+		return core.Never
+	}
+	return r.checkpointer.nextSliceAt
+}
+
+// startSlice starts the next slice of a checkpoint, or of upkeep of the store's file, if one
+// is due.
 func (r *Replica) startSlice(now core.Instant) {
-	c := &r.ckpt
-	if c.busy || !c.more || now < c.at || r.quiet() {
+	c := &r.checkpointer
+	if now < r.sliceDue() {
 		return
 	}
-	if c.frozen == 0 && now < c.rested {
-		c.at = c.rested
+	if c.immutable == 0 && now < c.restUntil {
+		c.nextSliceAt = c.restUntil
 		return
 	}
-	// An apply job that is out may have frozen a state: its position isn't known yet.
-	s := r.sm.NextSlice(c.frozen != 0 && r.durable >= c.position)
+	// A running apply job may have frozen a state whose log position isn't known yet: it must wait.
+	s := r.sm.NextSlice(c.immutable != 0 && r.durable >= c.position)
 	if s == nil {
-		c.more = c.frozen != 0
-		if c.more { // it waits for the log, whose end of a sync looks again
-			c.at = core.Never
+		c.mayHaveWork = c.immutable != 0
+		if c.mayHaveWork { // the checkpoint waits for the log; finishSync reschedules it
+			c.nextSliceAt = core.Never
 		}
 		return
 	}
-	c.busy, c.begun = true, now
-	if c.frozen != 0 && c.first == core.Never {
-		c.first = now
+	c.busy, c.sliceStartedAt = true, now
+	if c.immutable != 0 && c.startedAt == core.Never {
+		c.startedAt = now
 	}
-	r.job(JobCheckpoint, s.Run, func(now core.Instant) { r.finishSlice(now, s) })
+	r.startJob(JobCheckpoint, s.Run, func(now core.Instant) { r.finishSlice(now, s) })
 }
 
-// renewView replaces the view of an idle node: it would keep the pages of an older
-// checkpoint, also of one without changes, which could never be used again or given
-// back. Not during Apply.
-func (r *Replica) renewView() {
-	if a := &r.applier; a.fresh() != nil && r.readable() {
-		r.show(r.sm.View(), a.applied)
-	}
-}
-
-// finishSlice takes a slice back. The next one waits as long as this one took:
-// traffic gets half of the disk at least, unless memory runs out.
+// finishSlice handles the result of a slice. A full disk is retried; any other error stops the
+// node.
 func (r *Replica) finishSlice(now core.Instant, s core.Slice) {
-	c := &r.ckpt
+	c := &r.checkpointer
 	c.busy = false
 	c.slices++
 	err := r.sm.FinishSlice(s)
 	if err != nil && !errors.Is(err, disk.ErrFull) {
-		r.giveUp(now, fmt.Errorf("the store can't be written, so this node stops: %w", err))
+		r.stopWithError(now, fmt.Errorf("the store can't be written, so this node stops: %w", err))
 		return
 	}
 	if err != nil {
-		r.noteFull(now)
-		c.at = now.Add(retryFull)
+		r.noteDiskFull(now)
+		c.nextSliceAt = now.Add(diskFullRetry)
 	} else {
 		r.paceSlices(now)
 	}
 	if !r.applier.busy {
 		r.renewView()
-		r.noteApplied(now) // also a full disk may have taken some of what was full
+		r.noteApplied(now) // even a slice that hit a full disk may have freed memory
 	}
 }
 
-// paceSlices says when the next slice is due, and whether this one has ended a checkpoint.
+// paceSlices schedules the next slice, and notes whether this one completed a checkpoint. The
+// pause is as long as the slice took, up to maxPause, to leave the disk to traffic. There is
+// no pause while a stop, an order or full memory waits for the checkpoint.
 func (r *Replica) paceSlices(now core.Instant) {
-	c := &r.ckpt
-	c.at = now.Add(min(now.Sub(c.begun), maxPause))
-	if r.stopping.on || len(r.admin.checkpoints) > 0 || r.full {
-		c.at = now
+	c := &r.checkpointer
+	c.nextSliceAt = now.Add(min(now.Sub(c.sliceStartedAt), maxPause))
+	if r.stopping.begun || len(r.orders.checkpoints) > 0 || r.memoryFull {
+		c.nextSliceAt = now
 	}
-	if newest, _ := r.sm.Checkpoints(); newest != c.newest || c.frozen != 0 && newest >= c.frozen {
-		c.newest, c.written, c.frozen = newest, true, 0
-		c.rested, c.first = now.Add(min(now.Sub(c.first)*restFactor, maxRest)), core.Never
-		r.upkeep.soon(now)
+	if newest, _ := r.sm.Checkpoints(); newest != c.newest || c.immutable != 0 && newest >= c.immutable {
+		c.newest, c.written, c.immutable = newest, true, 0
+		c.restUntil, c.startedAt = now.Add(min(now.Sub(c.startedAt)*restFactor, maxRest)), core.Never
+		r.upkeep.scheduleSoon(now)
 		if r.space.short {
-			r.upkeep.at = now
+			r.upkeep.dueAt = now
 		}
 		if r.space.low {
-			c.rested = now
+			c.restUntil = now
 		}
-		r.space.at = now // what it wrote is needed no more, and no longer free
+		r.space.checkAt = now // the checkpoint has changed both the needed and the free space
 	}
 }

@@ -7,42 +7,68 @@
 // Nothing here blocks or starts anything. What may take time is a Job, which the
 // host runs where it likes and brings back through Finish:
 //
-//	JobSync        append what waits as one batch, sync     then: Durable, held messages leave
-//	JobApply       execute chosen instances, take a view    then: publish, Applied, answers
+//	JobSync        append what waits as one batch, sync     then: Durable, deferred messages leave
+//	JobApply       execute chosen instances, make a view    then: publish, Applied, answers
 //	JobRead        read old entries for apply or a peer     then: apply them, or Entries leave
-//	JobCheckpoint  write a slice of the frozen state        then: the log may be cut sooner
+//	JobCheckpoint  write a slice of the immutable state     then: the log may be cut sooner
 //	JobUpkeep      compress or remove a piece of the log    then: the next piece
 //	JobExport      read a chunk of a snapshot for a peer    then: SnapshotChunk leaves
-//	JobImport      take a chunk in, or put it in place      then: ask for the next, Installed
+//	JobImport      import a chunk, or install the file      then: ask for the next, Installed
 //
-// Many Steps share one batch and one sync (group commit): while a sync is out,
-// appends gather; the next batch takes all of them.
+// Many Steps share one batch and one sync (group commit): appends gather while a sync runs,
+// and the next batch has all of them.
+//
+// # The way of an update
+//
+//	Submit -> queue -> propose -> Node.Step -> Send: Accept to the peers
+//	                                  |                      |
+//	                         log.Append, JobSync     Deliver: Accepted
+//	                                  |                      |
+//	                               Durable -> Node.Step <----+
+//	                                              | Commit
+//	                                              v
+//	                                          JobApply -> publish to readers -> Answer
+//
+// On a follower, Accepted waits in afterSync until its entries are durable.
 //
 // # Checkpoints and the log
 //
-// The state machine freezes at points that are the same on all nodes: by its own
-// counters, or at a control entry that the master commits when changes are older
-// than CheckpointPeriod. A frozen state is begun once the log is durable through
-// every entry in it, and written in slices, which take turns with pauses as long
-// as themselves. A restart replays from the checkpoint it finds, which may be the
-// older of two: so the log is kept from there on, and from where peers are being
-// fed, and what retention says below that.
+// The state machine makes its state immutable at freeze points, which are the same on all
+// nodes: they follow from its counters, or from a control entry that the master proposes when
+// changes are older than CheckpointPeriod. Once the log is durable through a freeze point,
+// that state is written as a checkpoint, in slices with pauses between them. A restart may
+// find only the older of two checkpoints, so the log is kept from there on. It is also kept
+// for peers that are being fed (sent chosen entries to catch up), and for the configured
+// retention.
 //
 // # Snapshots
 //
-// A peer whose log begins above what it is asked for offers its newest checkpoint.
-// The one that lacks it pulls chunk after chunk (so the slowest sets the pace), into
-// a file beside the present state; the same snapshot from another source goes on
-// where the first was lost. Then everything stops for a moment: the file is verified
-// and put in place, durably; the state machine goes on from it; the node hears
-// Installed; the log begins a segment above it. A crash between any two of these
+// A node that is asked for entries that its log no longer has offers its newest checkpoint.
+// The lagging node pulls it chunk by chunk into a file beside its store, and can resume from
+// another source that has the same snapshot. Then the running jobs drain, and four steps
+// follow: the file is verified and durably put in place; the state machine adopts it; the node
+// gets Installed; the log begins a segment above it. After a crash between any two, a restart
 // finds either the old state, or the new one and a log that is told to begin there.
 //
 // # Reading order
 //
-// api.go (what a host sees), replica.go (the loop), propose.go (a client's update
-// until it is an instance), apply.go (from chosen to answered), readview.go (what
-// readers share), feed.go (catch-up of others by log), checkpoint.go, upkeep.go,
-// space.go (the node's own disk), export.go and install.go (catch-up by snapshot),
-// diverged.go, handover.go, stop.go and admin.go (operators' orders), status.go.
+//	api.go         what a host sees: Output, Job, Answer
+//	replica.go     the loop: step, Flush, the next wake-up, the invariants
+//	propose.go     an update from Submit until it is proposed
+//	sync.go        syncs of the log, and the messages that wait for them
+//	apply.go       from chosen to answered
+//	readview.go    reads on other goroutines, under the lease
+//	read.go        reads that must wait, and the publishing of views
+//	open.go        Config, recovery and Close
+//	checkpoint.go  freeze points and checkpoints
+//	upkeep.go      compression and removal of old log
+//	space.go       disks that fill up
+//	feed.go        catch-up of a peer by log
+//	export.go      catch-up by snapshot: the sender
+//	install.go     catch-up by snapshot: the receiver
+//	diverged.go    replacing a store whose digest differs
+//	handover.go    transfer of mastership
+//	stop.go        shutdown, clean or after an error
+//	admin.go       operators' orders: members, checkpoint, collapse
+//	status.go      what the node reports about itself
 package replica

@@ -11,25 +11,25 @@ import (
 
 // What a flush leaves undone waits for whatever comes next (check no-work-left of the simulator).
 
-func TestExports_WhoAsksForWhatIsGoneHearsOfItAtOnce(t *testing.T) {
+func TestExports_RequestsForAMissingSnapshotAreAnsweredAtOnce(t *testing.T) {
 	b := newBench(t, 3)
 	r := b.nodes[0]
 	for _, from := range []core.Seat{1, 2} {
 		r.onSnapshotFetch(core.Envelope{From: from, Msg: &core.SnapshotFetch{Instance: 99}})
 	}
 	r.startExport(b.now)
-	require.Len(t, r.out.Send, 2)
-	require.Empty(t, r.fetches)
+	require.Len(t, r.output.Send, 2)
+	require.Empty(t, r.chunkRequests)
 }
 
-func TestReplica_AStopGoesOnOnceItsHandOverCameToNothing(t *testing.T) {
+func TestReplica_AStopContinuesAfterAFailedHandOver(t *testing.T) {
 	b := newBench(t, 1) // nobody can take over
 	r := b.nodes[b.elect()]
-	r.stopping = stopping{on: true, tag: "stop", until: core.Never}
-	h := &handOver{to: core.NoSeat, at: b.now, ended: func(now core.Instant, _ error) { r.stopping.until = now.Add(r.cfg.Core.LeasePeriod) }}
-	r.admin.handOvers = append(r.admin.handOvers, h)
+	r.stopping = stopping{begun: true, tag: "stop", successorDeadline: core.Never}
+	h := &handOver{to: core.NoSeat, retryAt: b.now, onDone: func(now core.Instant, _ error) { r.stopping.successorDeadline = now.Add(r.cfg.Core.LeasePeriod) }}
+	r.orders.handOvers = append(r.orders.handOvers, h)
 	r.tick(b.now)
-	require.Equal(t, core.Never, r.stopping.until)
+	require.Equal(t, core.Never, r.stopping.successorDeadline)
 	b.until("stopped", func() bool { _, ok := b.answers["stop"]; return ok })
 }
 
@@ -51,11 +51,11 @@ type oldImport struct{ core.Import }
 func (oldImport) Instance() core.Instance { return 0 }
 func (oldImport) Abort()                  {}
 
-func TestReplica_AResetGoesOnOnceTheSnapshotInItsWayCameToNothing(t *testing.T) {
+func TestReplica_AResetContinuesAfterAnAbandonedInstall(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[b.elect()]
 	b.until("at rest", r.idle)
-	r.inst.phase, r.inst.imp, r.resetting = installQuiet, oldImport{}, "diverged-1"
+	r.installer.phase, r.installer.incoming, r.resetLabel = installQuiescing, oldImport{}, "diverged-1"
 	r.tick(b.now)
 	require.True(t, r.rebuilding)
 }
@@ -66,6 +66,6 @@ func TestReplica_AStateThatFailedIsShownToNobody(t *testing.T) {
 	b := newBench(t, 3)
 	r := b.nodes[b.elect()]
 	require.True(t, r.readable())
-	r.giveUp(b.now, errors.New("the store can't be read"))
+	r.stopWithError(b.now, errors.New("the store can't be read"))
 	require.False(t, r.readable())
 }

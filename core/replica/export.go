@@ -17,30 +17,30 @@ const (
 	maxExports = 4
 )
 
-// export is a checkpoint that peers read.
-type export struct {
-	export core.Export
-	used   core.Instant
+// openExport is a checkpoint that is kept open for peers that fetch it as a snapshot.
+type openExport struct {
+	snapshot   core.Export
+	lastUsedAt core.Instant
 }
 
 // onSnapshotFetch queues a peer's request for a chunk.
 func (r *Replica) onSnapshotFetch(env core.Envelope) {
-	if len(r.fetches) < core.MaxSeats { // they ask again
-		r.fetches = append(r.fetches, env)
+	if len(r.chunkRequests) < core.MaxSeats { // a peer repeats a dropped request
+		r.chunkRequests = append(r.chunkRequests, env)
 	}
 }
 
-// startExport answers the requests for chunks, and reads for one at a time: reading is
-// paced by those who ask.
+// startExport serves the queued requests for chunks, one read at a time. Peers pull, so they
+// set the pace.
 func (r *Replica) startExport(now core.Instant) {
-	for !r.exporting && len(r.fetches) > 0 && !r.quiet() {
+	for !r.exporting && len(r.chunkRequests) > 0 && !r.quiescing() {
 		r.exportNext(now)
 	}
 }
 
 func (r *Replica) exportNext(now core.Instant) {
-	env := r.fetches[0]
-	r.fetches = append(r.fetches[:0], r.fetches[1:]...)
+	env := r.chunkRequests[0]
+	r.chunkRequests = append(r.chunkRequests[:0], r.chunkRequests[1:]...)
 	m := env.Msg.(*core.SnapshotFetch)
 	e := r.exportAt(now, m.Instance)
 	if e == nil {
@@ -48,10 +48,10 @@ func (r *Replica) exportNext(now core.Instant) {
 		return
 	}
 	r.exporting = true
-	reply := &core.SnapshotChunk{Instance: e.Instance(), Begin: m.Begin, After: sumOf(m.After), Manifest: e.Manifest()}
+	reply := &core.SnapshotChunk{Instance: e.Instance(), Begin: m.Begin, After: keySum(m.After), Manifest: e.Manifest()}
 	var err error
 	run := func() { reply.Bytes, _, reply.Done, err = e.Read(m.After, m.Begin, r.cfg.ChunkBytes) }
-	r.job(JobExport, run, func(core.Instant) {
+	r.startJob(JobExport, run, func(core.Instant) {
 		r.exporting = false
 		if err != nil { // a damaged page: the peer asks somebody else
 			reply = &core.SnapshotChunk{Instance: e.Instance(), Gone: true}
@@ -61,9 +61,10 @@ func (r *Replica) exportNext(now core.Instant) {
 	})
 }
 
-// sumOf stands for the key behind which a chunk begins. An earlier answer that has the
-// same by chance is refused for the order of its keys.
-func sumOf(key []byte) uint32 { return crc32.ChecksumIEEE(key) }
+// keySum is the checksum of the key behind which a chunk begins; it matches a chunk to its
+// request. If a stale chunk matches by chance, the import refuses it because its keys are out
+// of order.
+func keySum(key []byte) uint32 { return crc32.ChecksumIEEE(key) }
 
 // exportAt finds or opens the snapshot of an instance; 0: the newest.
 func (r *Replica) exportAt(now core.Instant, i core.Instance) core.Export {
@@ -72,9 +73,9 @@ func (r *Replica) exportAt(now core.Instant, i core.Instance) core.Export {
 		i = newest
 	}
 	for k := range r.exports {
-		if r.exports[k].export.Instance() == i {
-			r.exports[k].used = now
-			return r.exports[k].export
+		if r.exports[k].snapshot.Instance() == i {
+			r.exports[k].lastUsedAt = now
+			return r.exports[k].snapshot
 		}
 	}
 	if i != newest || len(r.exports) >= maxExports && !r.closeIdlest(now) {
@@ -84,20 +85,19 @@ func (r *Replica) exportAt(now core.Instant, i core.Instance) core.Export {
 	if e == nil {
 		return nil
 	}
-	r.exports = append(r.exports, &export{export: e, used: now})
+	r.exports = append(r.exports, &openExport{snapshot: e, lastUsedAt: now})
 	return e
 }
 
-// closeIdlest makes room for another snapshot: a peer that gives up and comes again for
-// a newer one must not wait until what it left behind expires. False if all are being
-// read right now.
+// closeIdlest closes the least recently used export, so that a peer that returns for a newer
+// snapshot needn't wait until its abandoned ones expire. It returns false if all are in use.
 func (r *Replica) closeIdlest(now core.Instant) bool {
-	idlest := slices.MinFunc(r.exports, func(a, b *export) int { return cmp.Compare(a.used, b.used) })
-	if now < idlest.used.Add(chunkWait) {
+	idlest := slices.MinFunc(r.exports, func(a, b *openExport) int { return cmp.Compare(a.lastUsedAt, b.lastUsedAt) })
+	if now < idlest.lastUsedAt.Add(chunkWait) {
 		return false
 	}
-	idlest.export.Close()
-	r.exports = slices.DeleteFunc(r.exports, func(e *export) bool { return e == idlest })
+	idlest.snapshot.Close()
+	r.exports = slices.DeleteFunc(r.exports, func(e *openExport) bool { return e == idlest })
 	return true
 }
 
@@ -108,11 +108,11 @@ func (r *Replica) expireExports(now core.Instant) {
 	}
 	left := r.exports[:0]
 	for _, e := range r.exports {
-		if now < e.used.Add(exportIdle) {
+		if now < e.lastUsedAt.Add(exportIdle) {
 			left = append(left, e)
 			continue
 		}
-		e.export.Close()
+		e.snapshot.Close()
 	}
 	clear(r.exports[len(left):])
 	r.exports = left
@@ -120,7 +120,7 @@ func (r *Replica) expireExports(now core.Instant) {
 
 func (r *Replica) closeExports() {
 	for _, e := range r.exports {
-		e.export.Close()
+		e.snapshot.Close()
 	}
 	r.exports = nil
 }
@@ -129,18 +129,18 @@ func (r *Replica) closeExports() {
 func (r *Replica) reply(env core.Envelope, msg core.Message) {
 	answer := r.node.Address(env.From, msg)
 	answer.ToInc = env.FromInc
-	r.out.Send = append(r.out.Send, answer)
+	r.output.Send = append(r.output.Send, answer)
 }
 
-// offer tells a peer that the log begins above what it asked for. A peer that takes a
-// snapshot needs nothing of the log before it has that.
-func (r *Replica) offer(feed core.Feed) {
+// offerSnapshot offers the newest checkpoint to a peer whose entries the log can't supply. The
+// log is no longer kept for that peer, which needs none of it until it has the snapshot.
+func (r *Replica) offerSnapshot(feed core.Feed) {
 	newest, _ := r.sm.Checkpoints()
 	if newest < feed.From {
 		return
 	}
 	env := feed.Envelope
 	env.Msg = &core.SnapshotOffer{Instance: newest, Commit: feed.Commit}
-	r.upkeep.fed[env.To] = feeding{}
-	r.out.Send = append(r.out.Send, env)
+	r.upkeep.fed[env.To] = feedProgress{}
+	r.output.Send = append(r.output.Send, env)
 }

@@ -19,7 +19,7 @@ func TestReplica_AFailedSyncStartsNoInstallOfTheLog(t *testing.T) {
 	b.hold[m] = true
 	b.nodes[m].Submit(Request{Update: []byte("v"), Tag: "tag"})
 	b.until("a sync", func() bool { return len(b.jobs[m]) > 0 })
-	b.nodes[m].inst.logBase = 1
+	b.nodes[m].installer.logBase = 1
 	b.disks[m].FailSync(1)
 	for _, j := range b.jobs[m] {
 		j.Run()
@@ -36,7 +36,7 @@ func TestReplica_AMasterWhoseStoreFailsLetsAnotherLeadBeforeItStops(t *testing.T
 	m := b.elect()
 	b.write(m, 0, 3)
 	r, failed := b.nodes[m], b.now
-	r.giveUp(b.now, errors.New("a damaged page"))
+	r.stopWithError(b.now, errors.New("a damaged page"))
 	b.turn()
 	b.until("it has handed over", func() bool { return r.node.Role() != core.RoleMaster })
 	b.nodes[m] = nil
@@ -48,7 +48,7 @@ func TestReplica_AMasterWhoseStoreFailsLetsAnotherLeadBeforeItStops(t *testing.T
 func TestReplica_ANodeAloneStopsAtOnceWhenItsStoreFails(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[b.elect()]
-	r.giveUp(b.now, errors.New("a damaged page"))
+	r.stopWithError(b.now, errors.New("a damaged page"))
 	out := r.Flush(b.now)
 	require.ErrorContains(t, out.Fatal, "a damaged page")
 	require.Empty(t, out.Jobs)
@@ -58,6 +58,6 @@ func TestReplica_ANodeAloneStopsAtOnceWhenItsStoreFails(t *testing.T) {
 func TestReplica_AFailedApplyNamesItsInstance(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[b.elect()]
-	r.finishApply(b.now, &applying{done: make([]appliedEntry, 2), err: errors.New("a damaged page")})
+	r.finishApply(b.now, &applyJob{done: make([]appliedInstance, 2), err: errors.New("a damaged page")})
 	require.ErrorContains(t, r.Flush(b.now).Fatal, fmt.Sprintf("while instance %d is applied", r.applier.applied+3))
 }

@@ -22,29 +22,29 @@ func TestReplica_OffersItsCheckpointForEntriesThatItsLogLacks(t *testing.T) {
 		from   core.Instance
 		offers int
 	}{{b.status(m).Checkpoint, 1}, {b.status(m).Checkpoint + 1, 0}} {
-		r.out.Send = nil
+		r.output.Send = nil
 		read := r.log.NextRead(b.status(m).Last+1, b.status(m).Last+1, feedBytes)
 		read.Run()
 		_, err := r.log.FinishRead(read)
 		require.ErrorIs(t, err, tlog.ErrNotHeld)
-		r.feeder.out++
+		r.feeder.runningReads++
 		r.finishFeed(b.now, core.Feed{Envelope: peer, From: c.from, Through: c.from}, read)
-		require.Len(t, r.out.Send, c.offers)
-		for _, env := range r.out.Send {
+		require.Len(t, r.output.Send, c.offers)
+		for _, env := range r.output.Send {
 			require.IsType(t, &core.SnapshotOffer{}, env.Msg)
 		}
 	}
 }
 
 // A peer without an answer asks again: while the log is read slowly, the same question waits once.
-func TestReplica_TheSameQuestionForEntriesWaitsOnce(t *testing.T) {
+func TestReplica_ARepeatedFetchIsQueuedOnce(t *testing.T) {
 	var f feeder
 	for _, c := range []struct {
 		to             core.Seat
 		from, through  core.Instance
 		waits, updated int
 	}{{1, 5, 7, 1, 0}, {1, 5, 9, 1, 0}, {1, 8, 9, 2, 1}, {2, 5, 9, 3, 2}} {
-		f.ask(core.Feed{Envelope: core.Envelope{To: c.to}, From: c.from, Through: c.through})
+		f.push(core.Feed{Envelope: core.Envelope{To: c.to}, From: c.from, Through: c.through})
 		require.Len(t, f.queue, c.waits)
 		require.Equal(t, c.through, f.queue[c.updated].Through)
 	}

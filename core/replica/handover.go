@@ -8,13 +8,13 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// handOver is an order to let another node lead. It is tried again while nobody is
-// ready: a node that has just heard of the master is so with the next heartbeats.
+// handOver is an order to transfer mastership. It is retried while no successor is ready:
+// after an election, followers become ready within a few heartbeats.
 type handOver struct {
-	to    core.Seat
-	until core.Instant // not tried again from then on
-	at    core.Instant // of the next try
-	ended func(now core.Instant, err error)
+	to       core.Seat    // core.NoSeat: the node that fits best
+	deadline core.Instant // no retry from this time on; 0: a single attempt
+	retryAt  core.Instant // time of the next attempt
+	onDone   func(now core.Instant, err error)
 }
 
 // Leads reports whether this node is the master, whether it serves yet or not.
@@ -30,19 +30,19 @@ func (r *Replica) HandOver(now core.Instant, to string, tag any) {
 			return
 		}
 	}
-	r.tryHandOver(now, &handOver{to: seat, until: now.Add(r.patience()),
-		ended: func(_ core.Instant, err error) { r.answer(Answer{Tag: tag, Err: err}) }})
+	r.tryHandOver(now, &handOver{to: seat, deadline: now.Add(r.handOverTimeout()),
+		onDone: func(_ core.Instant, err error) { r.answer(Answer{Tag: tag, Err: err}) }})
 }
 
-// DropMaster makes a master hand over, or, if nobody takes over, step down all the
-// same and not stand for two lease periods: an operator who orders it wants this
-// node out of the way. On another node it does nothing.
+// DropMaster makes a master hand over. If no node takes over, it steps down anyway and doesn't
+// campaign for two lease periods, since the operator wants it out of the way. On any other
+// node it does nothing.
 func (r *Replica) DropMaster(now core.Instant, tag any) {
 	if r.node.Role() != core.RoleMaster {
 		r.answer(Answer{Tag: tag})
 		return
 	}
-	r.tryHandOver(now, &handOver{to: core.NoSeat, until: now.Add(r.patience()), ended: func(now core.Instant, err error) {
+	r.tryHandOver(now, &handOver{to: core.NoSeat, deadline: now.Add(r.handOverTimeout()), onDone: func(now core.Instant, err error) {
 		if err != nil {
 			r.step(now, core.DropMaster{})
 		}
@@ -50,63 +50,63 @@ func (r *Replica) DropMaster(now core.Instant, tag any) {
 	}})
 }
 
-// patience is for how long a hand-over is tried.
-func (r *Replica) patience() time.Duration { return r.cfg.Core.LeasePeriod / 2 }
+// handOverTimeout is for how long a hand-over is tried.
+func (r *Replica) handOverTimeout() time.Duration { return r.cfg.Core.LeasePeriod / 2 }
 
 func (r *Replica) tryHandOver(now core.Instant, h *handOver) {
-	r.step(now, core.HandOver{To: h.to, Ticket: r.ticketFor(h)})
+	r.step(now, core.HandOver{To: h.to, Ticket: r.registerOrder(h)})
 }
 
-// triedHandOver ends an order, or has it tried again.
-func (r *Replica) triedHandOver(now core.Instant, h *handOver, err error) {
-	again := now.Add(r.patience() / 25)
-	if err == nil || RefusedFor(err, core.ReasonOnlyVoter) || again >= h.until || r.node.Role() != core.RoleMaster {
-		h.ended(now, err)
+// onHandOverOutcome ends the hand-over, or schedules another attempt.
+func (r *Replica) onHandOverOutcome(now core.Instant, h *handOver, err error) {
+	again := now.Add(r.handOverTimeout() / 25)
+	if err == nil || RefusedFor(err, core.ReasonOnlyVoter) || again >= h.deadline || r.node.Role() != core.RoleMaster {
+		h.onDone(now, err)
 		return
 	}
-	h.at = again
-	r.admin.handOvers = append(r.admin.handOvers, h)
+	h.retryAt = again
+	r.orders.handOvers = append(r.orders.handOvers, h)
 }
 
-// leaveWhenCongested hands mastership over once the disk hasn't kept up for a lease
-// period: another node's may.
-func (r *Replica) leaveWhenCongested(now core.Instant) {
+// handOverIfCongested hands mastership over once the node has been congested for a lease
+// period: another node's disk may be faster.
+func (r *Replica) handOverIfCongested(now core.Instant) {
 	switch {
 	case !r.congested() || r.node.Role() != core.RoleMaster:
 		r.congestedSince = core.Never
 	case r.congestedSince == core.Never:
 		r.congestedSince = now
-	case now >= r.congestedTooLong():
+	case now >= r.congestionDue():
 		r.congestedSince = core.Never
-		r.tryHandOver(now, &handOver{to: core.NoSeat, ended: func(core.Instant, error) {}})
+		r.tryHandOver(now, &handOver{to: core.NoSeat, onDone: func(core.Instant, error) {}})
 	}
 }
 
-// congestedTooLong is when leaveWhenCongested has something to do.
-func (r *Replica) congestedTooLong() core.Instant {
+// congestionDue is when handOverIfCongested has something to do.
+func (r *Replica) congestionDue() core.Instant {
 	if r.congestedSince == core.Never {
 		return core.Never
 	}
 	return r.congestedSince.Add(r.cfg.Core.LeasePeriod)
 }
 
-// tickHandOvers tries again what is due.
+// tickHandOvers starts the attempts that are due.
 func (r *Replica) tickHandOvers(now core.Instant) {
-	r.leaveWhenCongested(now)
-	due := slices.Clone(r.admin.handOvers)
-	r.admin.handOvers = slices.DeleteFunc(r.admin.handOvers, func(h *handOver) bool { return now >= h.at })
+	r.handOverIfCongested(now)
+	due := slices.Clone(r.orders.handOvers)
+	r.orders.handOvers = slices.DeleteFunc(r.orders.handOvers, func(h *handOver) bool { return now >= h.retryAt })
 	for _, h := range due {
-		if now >= h.at {
+		if now >= h.retryAt {
 			r.tryHandOver(now, h)
 		}
 	}
 }
 
-// handOverWake is when the next try is due.
-func (r *Replica) handOverWake() core.Instant {
-	wake := r.congestedTooLong()
-	for _, h := range r.admin.handOvers {
-		wake = min(wake, h.at)
+// handOversDue is when tickHandOvers has something to do.
+func (r *Replica) handOversDue() core.Instant {
+	wake := r.congestionDue()
+	for _, h := range r.orders.handOvers {
+		wake = min(wake, h.retryAt)
 	}
 	return wake
 }

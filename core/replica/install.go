@@ -10,46 +10,46 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// How long a chunk is awaited at first (a fifth of a lease period, if that is
-// shorter), and how often it is asked for, before another peer's turn comes. Each time it
-// is awaited twice as long: it may be one large value on a slow link, where each question
-// too many is answered by another copy, and all that follows waits behind that. Once all peers
-// have fallen silent, each is asked once more, and so has twice as long.
+// chunkWait is the first timeout for a chunk (a fifth of a lease period, if that is shorter),
+// and minChunkTries the number of requests before another peer is tried. The timeout doubles
+// with each request: the chunk may be one large value on a slow link, where every needless
+// request queues another copy. Once all peers have timed out, each gets one more request, and
+// so twice the time.
 const (
-	chunkWait = time.Second
-	fewTries  = 4
+	chunkWait     = time.Second
+	minChunkTries = 4
 )
 
-// installer installs a snapshot beside the running state machine: it asks for
-// chunks one by one, and when the last one is in place lets everything stop for a
-// moment to go on from it (in order: temporary file, verify, sync, rename, directory
-// sync; then a new segment of the log; only then old ones may go).
+// installer fetches a snapshot chunk by chunk while the state machine keeps running. After the
+// last chunk it lets the running jobs drain and switches over. The order on disk is: temporary
+// file, verify, sync, rename, directory sync, a new segment of the log; only then may old
+// segments be removed.
 //
-//	idle -> fetching -> (last chunk) -> quiet -> finishing -> installed
+//	idle -> fetching -> (last chunk) -> quiescing -> finishing -> idle
 //
-// What was taken in stays when a source is lost: the next one goes on behind it,
-// if it has a snapshot of the same instance.
+// Imported chunks stay when a source is lost. The next source continues behind them if it has
+// a snapshot of the same instance.
 type installer struct {
-	phase    installPhase
-	from     core.Seat
-	instance core.Instance // of the snapshot; 0: whatever comes
-	newest   bool          // the source was asked for its newest: it has nothing else to give
-	imp      core.Import
-	busy     bool // a job is out
-	awaits   bool // a chunk was asked for
-	deadline core.Instant
-	tries    int
-	vain     int           // how many peers fell silent since the last snapshot was installed
-	since    core.Instant  // when the present source was first asked
-	lost     time.Duration // time since then in which nothing came
-	asked    core.Instant  // when the next chunk was first asked for
-	sent     core.Instant  // when it was last asked for
-	patience time.Duration // how long to wait for it, by the chunk before; 0: none came yet
-	chunks   uint64
-	done     uint64        // snapshots installed
-	logBase  core.Instance // the log must still begin above this; 0: it does
-	setting  []byte        // as of logBase
-	error    string        // why the last try ended
+	phase          installPhase
+	source         core.Seat     // the peer that is asked for chunks
+	instance       core.Instance // of the snapshot; 0: the source's newest
+	askedForNewest bool          // if the source answers Gone now, it has no other snapshot
+	incoming       core.Import   // the chunks imported so far; never nil from installQuiescing on
+	busy           bool          // an import job is running
+	awaitingChunk  bool          // a request is unanswered; only in installFetching, and never while busy
+	retryAt        core.Instant  // when that request times out; Never unless awaitingChunk
+	tries          int           // how many requests for the next chunk have timed out
+	silentSources  int           // how many sources timed out since the last snapshot was installed
+	sourceSince    core.Instant  // when the present source was first asked
+	wastedWait     time.Duration // time since sourceSince spent on requests that timed out
+	firstRequestAt core.Instant  // when the next chunk was first requested
+	lastRequestAt  core.Instant  // when it was last requested
+	expectedWait   time.Duration // twice the time that the previous chunk took; 0: none came yet
+	chunks         uint64
+	completed      uint64        // snapshots installed
+	logBase        core.Instance // the log has yet to begin a segment above this instance; 0: nothing to do
+	setting        []byte        // the cluster's encoded setting as of logBase
+	lastError      string        // why the last attempt was abandoned
 }
 
 type installPhase uint8
@@ -57,239 +57,262 @@ type installPhase uint8
 const (
 	installIdle installPhase = iota
 	installFetching
-	installQuiet     // all chunks are in: waits until nothing runs
+	installQuiescing // all chunks are imported; the running jobs drain
 	installFinishing // the file is put in place
 )
 
-// onInstall takes up an offer.
+func (in *installer) check() {
+	if in.awaitingChunk && (in.phase != installFetching || in.busy) {
+		assertf("a chunk is awaited in phase %d, import job running: %t", in.phase, in.busy)
+	}
+	if in.phase >= installQuiescing && in.incoming == nil {
+		assertf("install phase %d without a snapshot", in.phase)
+	}
+}
+
+// onInstall begins to fetch a snapshot from the source that the node has picked.
 func (r *Replica) onInstall(now core.Instant, src core.SnapshotSource) {
-	in := &r.inst
-	if in.phase != installIdle || in.busy || r.stopping.on {
+	in := &r.installer
+	if in.phase != installIdle || in.busy || r.stopping.begun {
 		return
 	}
-	if in.imp != nil && src.Instance != 0 && in.imp.Instance() != src.Instance {
+	if in.incoming != nil && src.Instance != 0 && in.incoming.Instance() != src.Instance {
 		r.abortImport()
 	}
-	in.phase, in.from, in.instance, in.tries = installFetching, src.From, src.Instance, 0
-	in.newest = src.Instance == 0
-	in.since, in.lost = now, 0
+	in.phase, in.source, in.instance, in.tries = installFetching, src.From, src.Instance, 0
+	in.askedForNewest = src.Instance == 0
+	in.sourceSince, in.wastedWait = now, 0
 	r.step(now, core.Installing{On: true})
-	r.askChunk(now)
+	r.requestChunk(now)
 }
 
-// askChunk asks for the chunk behind what is taken in.
-func (r *Replica) askChunk(now core.Instant) {
-	in := &r.inst
+// requestChunk asks the source for the chunk that follows those imported so far.
+func (r *Replica) requestChunk(now core.Instant) {
+	in := &r.installer
 	m := &core.SnapshotFetch{Instance: in.instance, Begin: true}
-	if in.imp != nil {
-		m.Instance = in.imp.Instance()
-		m.After, m.Begin = in.imp.After()
+	if in.incoming != nil {
+		m.Instance = in.incoming.Instance()
+		m.After, m.Begin = in.incoming.After()
 	}
-	if in.sent = now; in.tries == 0 {
-		in.asked = now
+	if in.lastRequestAt = now; in.tries == 0 {
+		in.firstRequestAt = now
 	}
-	first := r.firstWait()
-	wait := max(first<<in.tries, min(in.patience, first<<(r.chunkTries()-1)))
-	in.awaits, in.deadline = true, min(now.Add(wait), r.chunkDue())
-	r.out.Send = append(r.out.Send, r.node.Address(in.from, m))
+	first := r.firstChunkWait()
+	wait := max(first<<in.tries, min(in.expectedWait, first<<(r.chunkTries()-1)))
+	in.awaitingChunk, in.retryAt = true, min(now.Add(wait), r.sourceDeadline())
+	r.output.Send = append(r.output.Send, r.node.Address(in.source, m))
 }
 
-func (r *Replica) firstWait() time.Duration { return min(chunkWait, r.cfg.Core.LeasePeriod/5) }
+func (r *Replica) firstChunkWait() time.Duration { return min(chunkWait, r.cfg.Core.LeasePeriod/5) }
 
-// chunkTries is how often a chunk is asked for, unless the last one took long.
+// chunkTries is the maximum number of requests to one source for one chunk.
 func (r *Replica) chunkTries() int {
-	return fewTries + min(r.vainRounds(), 1)
+	return minChunkTries + min(r.silentRounds(), 1)
 }
 
-// vainRounds is how often every peer has fallen silent since the last snapshot was installed.
-// As long as one hasn't, it may be that only the others are dead.
-func (r *Replica) vainRounds() int {
+// silentRounds is how often all possible sources have timed out since the last snapshot was
+// installed. Timeouts grow only after a whole round: until then dead peers explain the silence
+// as well as slow links do.
+func (r *Replica) silentRounds() int {
 	peers := 0 // learners are asked for nothing
 	for _, seat := range r.node.Voters() {
 		if seat != r.cfg.Core.Self {
 			peers++
 		}
 	}
-	return r.inst.vain / max(peers, 1)
+	return r.installer.silentSources / max(peers, 1)
 }
 
-// chunkDue is when the source of a chunk is given up, however few requests it got.
-func (r *Replica) chunkDue() core.Instant {
-	return r.inst.asked.Add(r.firstWait() * (1<<r.chunkTries() - 1))
-}
-
-// missedAt is when a silent source is given up because nobody leads: a node that installs a
-// snapshot doesn't stand for election, and all that could may be waiting for a node whose small
-// messages pass and whose large ones don't.
-func (r *Replica) missedAt() core.Instant {
-	in := &r.inst
-	if in.phase != installFetching || !in.awaits {
+// chunkTimeoutDue is when the unanswered request for a chunk times out.
+func (r *Replica) chunkTimeoutDue() core.Instant {
+	if !r.installer.awaitingChunk {
 		return core.Never
 	}
-	return max(r.node.MissedAt(), in.asked.Add(r.cfg.Core.LeasePeriod/2))
+	return r.installer.retryAt
 }
 
-// wearies reports whether the source leaves so many requests unanswered that most of the time
-// was lost: its link may lose every other message for good while another peer's
-// is sound. In each round they get twice the time of the one before, since all may be like that.
-func (r *Replica) wearies(now core.Instant) bool {
-	in := &r.inst
-	most := r.firstWait() * (1<<min(fewTries+r.vainRounds(), 20) - 1)
-	return in.lost >= most && 2*in.lost >= now.Sub(in.since)
+// sourceDeadline is when the source is abandoned if the awaited chunk has not arrived.
+func (r *Replica) sourceDeadline() core.Instant {
+	return r.installer.firstRequestAt.Add(r.firstChunkWait() * (1<<r.chunkTries() - 1))
 }
 
-// onSnapshotChunk takes in an answer; what wasn't asked for is ignored.
+// leaderlessDue is when a silent source is abandoned because the cluster has no master. A node
+// doesn't campaign while it installs a snapshot. Without this limit, all electable nodes could
+// wait for a source whose small messages arrive and whose chunks don't.
+func (r *Replica) leaderlessDue() core.Instant {
+	in := &r.installer
+	if in.phase != installFetching || !in.awaitingChunk {
+		return core.Never
+	}
+	return max(r.node.MissedAt(), in.firstRequestAt.Add(r.cfg.Core.LeasePeriod/2))
+}
+
+// sourceTooLossy reports whether at least half of the time with this source went into
+// timeouts. Such a link delivers every chunk in the end, but another peer's may be sound. The
+// tolerated time doubles with each round, since all links may be that bad.
+func (r *Replica) sourceTooLossy(now core.Instant) bool {
+	in := &r.installer
+	tolerated := r.firstChunkWait() * (1<<min(minChunkTries+r.silentRounds(), 20) - 1)
+	return in.wastedWait >= tolerated && 2*in.wastedWait >= now.Sub(in.sourceSince)
+}
+
+// onSnapshotChunk starts to import the awaited chunk, and ignores any other.
 func (r *Replica) onSnapshotChunk(now core.Instant, env core.Envelope) {
-	in := &r.inst
+	in := &r.installer
 	m := env.Msg.(*core.SnapshotChunk)
-	if in.phase != installFetching || in.busy || !in.awaits || env.From != in.from {
+	if in.phase != installFetching || in.busy || !in.awaitingChunk || env.From != in.source {
 		return
 	}
 	if m.Gone {
 		r.abortImport()
-		if in.newest { // a page of it may be damaged: somebody else's turn
-			r.giveUpInstall(now, "the peer has no snapshot that it can read")
+		if in.askedForNewest { // its snapshot may have a damaged page: try another peer
+			r.abandonInstall(now, "the peer has no snapshot that it can read")
 			return
 		}
-		in.instance, in.newest = 0, true
-		r.askChunk(now)
+		in.instance, in.askedForNewest = 0, true
+		r.requestChunk(now)
 		return
 	}
-	if in.imp == nil && !r.beginImport(now, m) {
+	if in.incoming == nil && !r.beginImport(now, m) {
 		return
 	}
-	after, begin := in.imp.After()
-	if m.Instance != in.imp.Instance() || m.Begin != begin || m.After != sumOf(after) {
-		return // an answer to an earlier question
+	after, begin := in.incoming.After()
+	if m.Instance != in.incoming.Instance() || m.Begin != begin || m.After != keySum(after) {
+		return // an answer to an earlier request
 	}
-	in.awaits, in.busy, in.tries, in.deadline = false, true, 0, core.Never
-	in.patience = 2 * now.Sub(in.asked)
+	in.awaitingChunk, in.busy, in.tries, in.retryAt = false, true, 0, core.Never
+	in.expectedWait = 2 * now.Sub(in.firstRequestAt)
 	var err error
-	r.job(JobImport, func() { err = in.imp.Add(m.Bytes) }, func(now core.Instant) { r.finishChunk(now, m.Done, err) })
+	r.startJob(JobImport, func() { err = in.incoming.Add(m.Bytes) }, func(now core.Instant) { r.finishChunk(now, m.Done, err) })
 }
 
+// beginImport opens an import for the first chunk of a snapshot. If the snapshot is of no use,
+// it abandons the attempt and returns false.
 func (r *Replica) beginImport(now core.Instant, m *core.SnapshotChunk) bool {
-	in := &r.inst
+	in := &r.installer
 	if m.Instance <= r.applier.applied && !r.rebuilding || !m.Begin {
-		r.giveUpInstall(now, "the peer's snapshot is not newer")
+		r.abandonInstall(now, "the peer's snapshot is not newer")
 		return false
 	}
-	if m.Instance+1 < r.log.Stats().Base { // a node that rebuilds had a checkpoint that nobody else has yet
-		r.giveUpInstall(now, "the peer's snapshot ends before the log begins")
+	if m.Instance+1 < r.log.Stats().Base { // the store that was set aside had a newer checkpoint than the peer has
+		r.abandonInstall(now, "the peer's snapshot ends before the log begins")
 		return false
 	}
 	imp, err := r.sm.Import(m.Manifest)
 	if err != nil {
-		r.giveUpInstall(now, err.Error())
+		r.abandonInstall(now, err.Error())
 		return false
 	}
-	in.imp, in.instance = imp, m.Instance
+	in.incoming, in.instance = imp, m.Instance
 	return true
 }
 
 func (r *Replica) finishChunk(now core.Instant, last bool, err error) {
-	in := &r.inst
+	in := &r.installer
 	in.busy = false
 	switch {
 	case err != nil:
 		r.abortImport()
-		r.giveUpInstall(now, err.Error())
+		r.abandonInstall(now, err.Error())
 	case last:
 		in.chunks++
-		in.phase = installQuiet
+		in.phase = installQuiescing
 	default:
 		in.chunks++
-		r.askChunk(now)
+		r.requestChunk(now)
 	}
 }
 
-// giveUpInstall ends a try. What was taken in stays for the next one.
-func (r *Replica) giveUpInstall(now core.Instant, why string) {
-	in := &r.inst
-	in.phase, in.awaits, in.deadline, in.error = installIdle, false, core.Never, why
+// abandonInstall ends the attempt with the present source. Imported chunks stay for the next
+// attempt.
+func (r *Replica) abandonInstall(now core.Instant, why string) {
+	in := &r.installer
+	in.phase, in.awaitingChunk, in.retryAt, in.lastError = installIdle, false, core.Never, why
 	r.step(now, core.Installing{On: false})
 }
 
+// abortImport discards the chunks imported so far.
 func (r *Replica) abortImport() {
-	if r.inst.imp != nil {
-		r.inst.imp.Abort()
-		r.inst.imp = nil
+	if r.installer.incoming != nil {
+		r.installer.incoming.Abort()
+		r.installer.incoming = nil
 	}
 }
 
-// tickInstall asks again, gives a silent source up, goes on once nothing else runs, and
-// throws away what is of no more use.
+// tickInstall discards an obsolete import, handles timeouts, and installs a complete snapshot
+// once the running jobs have ended.
 func (r *Replica) tickInstall(now core.Instant) {
-	in := &r.inst
+	in := &r.installer
 	switch {
-	case in.phase == installIdle && in.imp != nil && in.imp.Instance() <= r.applier.applied && !r.rebuilding:
-		r.abortImport() // the log was faster: nobody will be asked for the rest
-	case now >= r.missedAt():
-		r.giveUpInstall(now, "nobody leads, and the peer is silent")
-	case in.phase == installFetching && in.awaits && now >= in.deadline:
-		r.missChunk(now)
-	case in.phase == installQuiet && r.idle():
-		r.finishImport(now)
+	case in.phase == installIdle && in.incoming != nil && in.incoming.Instance() <= r.applier.applied && !r.rebuilding:
+		r.abortImport() // catch-up by log has overtaken the snapshot
+	case now >= r.leaderlessDue():
+		r.abandonInstall(now, "nobody leads, and the peer is silent")
+	case now >= r.chunkTimeoutDue():
+		r.onChunkTimeout(now)
+	case in.phase == installQuiescing && r.idle():
+		r.startInstall(now)
 	}
 }
 
-// missChunk asks again for a chunk that didn't come in time, or gives its source up.
-func (r *Replica) missChunk(now core.Instant) {
-	in := &r.inst
+// onChunkTimeout requests the chunk again, or abandons its source.
+func (r *Replica) onChunkTimeout(now core.Instant) {
+	in := &r.installer
 	in.tries++
-	in.lost += now.Sub(in.sent)
-	if now >= r.chunkDue() || r.wearies(now) {
-		in.vain++
-		r.giveUpInstall(now, fmt.Sprintf("no answer from %s", r.node.NameOf(in.from)))
+	in.wastedWait += now.Sub(in.lastRequestAt)
+	if now >= r.sourceDeadline() || r.sourceTooLossy(now) {
+		in.silentSources++
+		r.abandonInstall(now, fmt.Sprintf("no answer from %s", r.node.NameOf(in.source)))
 		return
 	}
-	r.askChunk(now)
+	r.requestChunk(now)
 }
 
-// finishImport puts the snapshot in place: from here on a restart finds it.
-func (r *Replica) finishImport(now core.Instant) {
-	in := &r.inst
-	if in.imp.Instance() <= r.applier.applied && !r.rebuilding {
+// startInstall starts the job that puts the complete snapshot in place, where a restart finds
+// it.
+func (r *Replica) startInstall(now core.Instant) {
+	in := &r.installer
+	if in.incoming.Instance() <= r.applier.applied && !r.rebuilding {
 		r.abortImport()
-		r.giveUpInstall(now, "the log was faster")
+		r.abandonInstall(now, "the log was faster")
 		return
 	}
 	in.phase, in.busy = installFinishing, true
 	var err error
-	r.job(JobImport, func() { err = in.imp.Finish() }, func(now core.Instant) { r.installed(now, err) })
+	r.startJob(JobImport, func() { err = in.incoming.Finish() }, func(now core.Instant) { r.finishInstall(now, err) })
 }
 
-// installed goes on from the snapshot: the state machine first, then the node,
-// then a new segment of the log that begins above it.
-func (r *Replica) installed(now core.Instant, err error) {
-	in := &r.inst
+// finishInstall switches to the snapshot: first the state machine, then the node. The log
+// follows in startLogInstall.
+func (r *Replica) finishInstall(now core.Instant, err error) {
+	in := &r.installer
 	in.busy = false
 	switch {
 	case errors.Is(err, core.ErrSnapshot), errors.Is(err, disk.ErrFull):
 		r.abortImport()
-		r.giveUpInstall(now, err.Error())
+		r.abandonInstall(now, err.Error())
 		return
 	case err != nil:
-		// It may be in place by now, and the present state only a file without a name.
-		r.out.Fatal = fmt.Errorf("the snapshot could not be put in place, so this node stops: %w", err)
+		// The rename may have happened, and then the open store is an unlinked file.
+		r.output.Fatal = fmt.Errorf("the snapshot could not be put in place, so this node stops: %w", err)
 		return
 	}
-	r.show(nil, 0) // a view on the old state would keep its file
-	if err := r.sm.Adopt(in.imp); err != nil {
-		r.out.Fatal = fmt.Errorf("the installed snapshot can't be opened: %w", err)
+	r.publishView(nil, 0) // a view on the old state would keep its file
+	if err := r.sm.Adopt(in.incoming); err != nil {
+		r.output.Fatal = fmt.Errorf("the installed snapshot can't be opened: %w", err)
 		return
 	}
-	through := in.imp.Instance()
-	in.imp = nil
-	in.phase, in.deadline, in.error = installIdle, core.Never, ""
-	in.done++
-	in.vain = 0
-	r.rebuilding, r.resetting = false, "" // what was to be set aside is gone
-	clear(r.upkeep.fed)                   // what peers were given before is void here
+	through := in.incoming.Instance()
+	in.incoming = nil
+	in.phase, in.retryAt, in.lastError = installIdle, core.Never, ""
+	in.completed++
+	in.silentSources = 0
+	r.rebuilding, r.resetLabel = false, "" // the snapshot has replaced any diverged store
+	clear(r.upkeep.fed)                    // earlier feeds no longer pin the log
 	r.applier.applied = through
 	r.failCovered(through)
-	r.ckpt.frozen, r.ckpt.written, r.ckpt.more = 0, true, true
-	r.ckpt.newest, _ = r.sm.Checkpoints()
+	r.checkpointer.immutable, r.checkpointer.written, r.checkpointer.mayHaveWork = 0, true, true
+	r.checkpointer.newest, _ = r.sm.Checkpoints()
 	r.step(now, core.Installed{Through: through, Setting: r.sm.Setting()})
 	in.logBase, in.setting = through, r.sm.Setting()
 	r.noteApplied(now) // the old state may have been full, or dirty
@@ -299,37 +322,22 @@ func (r *Replica) installed(now core.Instant, err error) {
 // log meanwhile.
 func (r *Replica) startLogInstall() {
 	r.syncing = true
-	j := r.log.NextInstall(r.inst.logBase, r.inst.setting)
-	r.job(JobSync, j.Run, func(now core.Instant) { r.finishLogInstall(now, j) })
+	j := r.log.NextInstall(r.installer.logBase, r.installer.setting)
+	r.startJob(JobSync, j.Run, func(now core.Instant) { r.finishLogInstall(now, j) })
 }
 
 func (r *Replica) finishLogInstall(now core.Instant, j *tlog.InstallJob) {
 	r.syncing = false
 	err := r.log.FinishInstall(j)
 	if errors.Is(err, tlog.ErrNoSpace) {
-		r.noteFull(now)
+		r.noteDiskFull(now)
 		return
 	}
 	if err != nil {
-		r.out.Fatal = fmt.Errorf("the log could not begin above the snapshot, so this node stops: %w", err)
+		r.output.Fatal = fmt.Errorf("the log could not begin above the snapshot, so this node stops: %w", err)
 		return
 	}
-	r.space.full, r.inst.logBase = false, 0
-	r.upkeep.soon(now)
-	r.sealAt = now.Add(sealAfter)
-}
-
-// quiet says that nothing new may start: a snapshot is about to take the state
-// machine's place, or it is about to be thrown away.
-func (r *Replica) quiet() bool {
-	return r.inst.phase == installQuiet || r.inst.phase == installFinishing || r.resetting != ""
-}
-
-// AwaitsJob reports whether anything here waits for the end of a job. If none is out it waits
-// for ever.
-func (r *Replica) AwaitsJob() bool { return !r.idle() || r.feeder.out > 0 || r.space.busy }
-
-// idle says that nothing runs that touches the state machine or the log's files.
-func (r *Replica) idle() bool {
-	return !r.applier.busy && !r.ckpt.busy && !r.syncing && !r.exporting && !r.upkeep.busy && !r.inst.busy
+	r.space.full, r.installer.logBase = false, 0
+	r.upkeep.scheduleSoon(now)
+	r.syncMarkerAt = now.Add(syncMarkerAfter)
 }

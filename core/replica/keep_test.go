@@ -90,7 +90,7 @@ func TestKeep_ALostOrOlderLogIsReadmittedWithItsStore(t *testing.T) {
 		s.mount(k, log)
 		s.whole()
 		require.EqualValues(t, 4+k, s.id(k))
-		require.Zero(t, s.nodes[k].inst.done, "snapshots")
+		require.Zero(t, s.nodes[k].installer.completed, "snapshots")
 	}
 }
 
@@ -168,6 +168,6 @@ func TestKeep_AClusterOfOneRefusesANewLog(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, store.Bind(core.Incarnation{1}))
 	cfg := Config{Core: core.Config{Seats: []core.SeatConfig{{Name: "n0"}}}}
-	require.ErrorIs(t, cfg.keep(store, core.Incarnation{}), tlog.ErrForeign)
-	require.NoError(t, cfg.keep(store, core.Incarnation{2}))
+	require.ErrorIs(t, cfg.keepStore(store, core.Incarnation{}), tlog.ErrForeign)
+	require.NoError(t, cfg.keepStore(store, core.Incarnation{2}))
 }

@@ -16,7 +16,7 @@ func fill[T any](t *testing.T, limit int, queue *[]T) {
 
 // answerOf returns what the node answers at once to a request.
 func (b *bench) answerOf(k int, tag any) error {
-	for _, a := range b.nodes[k].out.Answers {
+	for _, a := range b.nodes[k].output.Answers {
 		if a.Tag == tag {
 			return a.Err
 		}
@@ -31,10 +31,10 @@ func TestReplica_FullQueuesSayBusy(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
 	r := b.nodes[m]
-	fill(t, MaxWaitingReads, &r.waiting)
+	fill(t, MaxWaitingReads, &r.leaseReads)
 	r.Read("read")
 	require.ErrorIs(t, b.answerOf(m, "read"), ErrBusy)
-	fill(t, MaxWaitingReads, &r.locals)
+	fill(t, MaxWaitingReads, &r.localReads)
 	r.ReadLocal("local")
 	require.ErrorIs(t, b.answerOf(m, "local"), ErrBusy)
 	fill(t, MaxQueuedUpdates, &r.queue.requests)
@@ -70,19 +70,19 @@ func TestReplica_NoUpdateWaitsLongerThanALeaseForThePipeline(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
 	r := b.nodes[m]
-	r.full = true
+	r.memoryFull = true
 	r.Submit(Request{Update: []byte("v"), Tag: "update"})
 	r.failLateQueue(b.now)
 	due := b.now.Add(r.cfg.Core.LeasePeriod)
 	require.LessOrEqual(t, r.nextWake(), due)
 	r.Submit(Request{Update: []byte("v"), Tag: "behind it"})
 	r.failLateQueue(due.Add(-1))
-	require.Empty(t, r.out.Answers)
+	require.Empty(t, r.output.Answers)
 	r.failLateQueue(due)
 	require.ErrorIs(t, b.answerOf(m, "update"), ErrBusy)
 	require.ErrorIs(t, b.answerOf(m, "behind it"), ErrBusy)
 	require.Equal(t, core.Never, r.queueDue())
-	r.full = false
+	r.memoryFull = false
 }
 
 // A new master serves no reads before it has applied its backlog, and that may stop
@@ -91,13 +91,13 @@ func TestReplica_NoReadWaitsLongerThanTwoLeases(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
 	r := b.nodes[m]
-	r.waiting = append(r.waiting, "first")
+	r.leaseReads = append(r.leaseReads, "first")
 	r.failLateReads(b.now)
 	due := b.now.Add(2 * r.cfg.Core.LeasePeriod)
 	require.LessOrEqual(t, r.nextWake(), due)
-	r.waiting = append(r.waiting, "second")
+	r.leaseReads = append(r.leaseReads, "second")
 	r.failLateReads(due.Add(-1))
-	require.Empty(t, r.out.Answers)
+	require.Empty(t, r.output.Answers)
 	r.failLateReads(due)
 	require.ErrorIs(t, b.answerOf(m, "first"), ErrBusy)
 	require.ErrorIs(t, b.answerOf(m, "second"), ErrBusy)
@@ -110,7 +110,7 @@ func TestReplica_AnUnverifiedStateIsNotRead(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
 	r := b.nodes[m]
-	r.waiting, r.locals = append(r.waiting, "waits"), append(r.locals, "waits too")
+	r.leaseReads, r.localReads = append(r.leaseReads, "waits"), append(r.localReads, "waits too")
 	r.verdict = core.VerdictUnverified
 	r.failReads()
 	r.Read("read")
@@ -118,8 +118,8 @@ func TestReplica_AnUnverifiedStateIsNotRead(t *testing.T) {
 	for _, tag := range []any{"waits", "waits too", "read", "local"} {
 		require.ErrorIs(t, b.answerOf(m, tag), ErrNoView, "%v", tag)
 	}
-	require.Empty(t, r.waiting)
-	require.Empty(t, r.locals)
+	require.Empty(t, r.leaseReads)
+	require.Empty(t, r.localReads)
 	require.Contains(t, r.waitingFor(), "no majority agrees")
 	r.verdict = core.VerdictDiverged
 	require.Contains(t, r.waitingFor(), "set aside")
@@ -166,12 +166,12 @@ func TestReadView_BeforeAnythingIsPublished(t *testing.T) {
 
 // Room for a new snapshot is made of the one that was left alone the longest, unless
 // all are being read.
-func TestExports_TheIdlestMakesRoom(t *testing.T) {
+func TestExports_TheLeastRecentlyUsedIsClosedForANewOne(t *testing.T) {
 	now := core.Instant(100 * chunkWait)
-	old, young := &export{export: &journalExport{}, used: now.Add(-2 * chunkWait)}, &export{export: &journalExport{}, used: now}
-	r := &Replica{exports: []*export{young, old}}
+	old, young := &openExport{snapshot: &journalExport{}, lastUsedAt: now.Add(-2 * chunkWait)}, &openExport{snapshot: &journalExport{}, lastUsedAt: now}
+	r := &Replica{exports: []*openExport{young, old}}
 	require.True(t, r.closeIdlest(now))
-	require.Equal(t, []*export{young}, r.exports)
+	require.Equal(t, []*openExport{young}, r.exports)
 	require.False(t, r.closeIdlest(now), "it is being read")
 	require.Len(t, r.exports, 1)
 }
@@ -180,17 +180,17 @@ func TestExports_TheIdlestMakesRoom(t *testing.T) {
 func TestExports_AChunkHoldsNoKeyButItsEntries(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[0]
-	r.exports = []*export{{export: &journalExport{kept{At: 7}}}}
+	r.exports = []*openExport{{snapshot: &journalExport{kept{At: 7}}}}
 	r.onSnapshotFetch(core.Envelope{Msg: &core.SnapshotFetch{Instance: 7, After: make([]byte, 1<<20)}})
 	r.startExport(b.now)
-	job := r.out.Jobs[len(r.out.Jobs)-1]
+	job := r.output.Jobs[len(r.output.Jobs)-1]
 	job.Run()
 	r.Finish(b.now, job)
-	require.Less(t, len(core.AppendEnvelope(nil, &r.out.Send[len(r.out.Send)-1])), 1000)
+	require.Less(t, len(core.AppendEnvelope(nil, &r.output.Send[len(r.output.Send)-1])), 1000)
 }
 
 // A value is as large as a batch may be, or one update.
-func TestReplica_WhatWaitsLeavesInBatchesOfALimitedSize(t *testing.T) {
+func TestReplica_QueuedUpdatesAreProposedInBoundedBatches(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	for _, c := range []struct{ sizes, want []int }{
 		{[]int{core.MaxBatchBytes / 2, core.MaxBatchBytes / 2, 1, 1}, []int{2, 2}},
@@ -203,7 +203,7 @@ func TestReplica_WhatWaitsLeavesInBatchesOfALimitedSize(t *testing.T) {
 		}
 		next := 0
 		for _, want := range c.want {
-			fl, _ := r.nextFlight(r.queue.batch(core.MaxBatchBytes))
+			fl, _ := r.nextProposal(r.queue.batch(core.MaxBatchBytes))
 			require.Len(t, fl.tags, want)
 			require.Equal(t, next, fl.tags[0], "in order")
 			next += want
@@ -216,29 +216,29 @@ func TestReplica_WhatWaitsLeavesInBatchesOfALimitedSize(t *testing.T) {
 // A new master may have a long backlog before what its clients ask for.
 func TestReplica_AProposedUpdateIsAnsweredInTime(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
-	require.Equal(t, core.Never, r.flightsDue())
-	r.flights.next = 2
-	r.flights.byTicket[2] = &flight{Proposed: core.Proposed{Ticket: 2}, tags: []any{"a"}, since: 100}
+	require.Equal(t, core.Never, r.proposalsDue())
+	r.proposals.lastID = 2
+	r.proposals.byID[2] = &proposal{Proposed: core.Proposed{Ticket: 2}, tags: []any{"a"}, proposedAt: 100}
 	due := core.Instant(100).Add(r.cfg.Core.LeasePeriod * 3 / 2)
-	r.failLateFlights(due - 1)
-	require.Equal(t, due, r.flightsDue())
-	r.failLateFlights(due)
-	require.ErrorIs(t, r.out.Answers[len(r.out.Answers)-1].Err, ErrOutcomeUnknown)
-	require.Equal(t, core.Never, r.flightsDue())
+	r.failLateProposals(due - 1)
+	require.Equal(t, due, r.proposalsDue())
+	r.failLateProposals(due)
+	require.ErrorIs(t, r.output.Answers[len(r.output.Answers)-1].Err, ErrOutcomeUnknown)
+	require.Equal(t, core.Never, r.proposalsDue())
 }
 
 // An entry of another ballot may hold what a client of another node asked for, in the
 // same bytes: both would hear that they have the lock.
-func TestReplica_ASuccessIsOfTheBallotInWhichItWasProposed(t *testing.T) {
+func TestReplica_AnEntryOfAnotherBallotLeavesTheOutcomeUnknown(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	proposed := core.Proposed{Ticket: 1, Ballot: core.Ballot{Round: 4, Member: 1}, Instance: 9}
 	for _, round := range []uint64{4, 5} {
-		r.flights.byTicket[1] = &flight{tags: []any{"a"}}
-		r.flights.at(proposed)
-		r.answerFlight(&appliedEntry{instance: 9, ballot: core.Ballot{Round: round, Member: 1}, results: []Result{"locked"}})
-		got := r.out.Answers[len(r.out.Answers)-1]
+		r.proposals.byID[1] = &proposal{tags: []any{"a"}}
+		r.proposals.assignInstance(proposed)
+		r.answerProposal(&appliedInstance{instance: 9, ballot: core.Ballot{Round: round, Member: 1}, results: []Result{"locked"}})
+		got := r.output.Answers[len(r.output.Answers)-1]
 		require.Equal(t, round == 4, got.Err == nil, "%v", got)
-		require.Empty(t, r.flights.byInstance)
+		require.Empty(t, r.proposals.byInstance)
 	}
 }
 
@@ -251,21 +251,21 @@ func TestReplica_ASourceThatBreaksOffTwiceIsLeft(t *testing.T) {
 	gone := core.Envelope{From: 1, Msg: &core.SnapshotChunk{Instance: 5, Gone: true}}
 	r.onInstall(b.now, core.SnapshotSource{From: 1, Instance: 5})
 	r.onSnapshotChunk(b.now, gone)
-	require.Equal(t, installFetching, r.inst.phase, "it may have a newer one")
-	r.inst.instance = 6 // which it began to give
+	require.Equal(t, installFetching, r.installer.phase, "it may have a newer one")
+	r.installer.instance = 6 // which it began to give
 	r.onSnapshotChunk(b.now, gone)
-	require.Equal(t, installIdle, r.inst.phase)
+	require.Equal(t, installIdle, r.installer.phase)
 }
 
 // Nobody else may have the rest of it: the next source begins anew.
-func TestReplica_WhatWasTakenInOfASnapshotThatIsGoneGoesToo(t *testing.T) {
+func TestReplica_APartialImportIsDiscardedWhenItsSnapshotIsGone(t *testing.T) {
 	b := newBench(t, 3)
 	b.elect()
 	r := b.nodes[0]
 	for _, instance := range []core.Instance{0, 5} { // whatever the source has, or what it offered
 		r.onInstall(b.now, core.SnapshotSource{From: 1, Instance: instance})
-		r.inst.imp = &journalImport{want: kept{At: 5}}
+		r.installer.incoming = &journalImport{want: kept{At: 5}}
 		r.onSnapshotChunk(b.now, core.Envelope{From: 1, Msg: &core.SnapshotChunk{Instance: 5, Gone: true}})
-		require.Nil(t, r.inst.imp)
+		require.Nil(t, r.installer.incoming)
 	}
 }

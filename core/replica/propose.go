@@ -5,29 +5,29 @@ import "github.com/openvstorage/arakoon-go/core"
 // Request is one client's update. Update is encoded once and never changed.
 type Request struct {
 	Update []byte
-	Err    error // what Admit says of it
+	Err    error // the result of Admit for Update
 	Tag    any
 
-	since core.Instant // when it began to wait for the pipeline
+	queuedAt core.Instant // time of the first Flush that left it in the queue; 0 before
 }
 
-// Admit says whether an update may ever be executed. Any goroutine: it reads the whole
-// update, which may be long, while the owner of the Replica keeps the lease.
+// Admit validates an update. It may be called on any goroutine, and should be: it reads the
+// whole update, and a large one would keep the owner of the Replica from renewing the lease.
 func (r *Replica) Admit(update []byte) error { return r.sm.Admit(update) }
 
-// queue holds the updates that wait for room in the pipeline, in order.
+// queue holds the updates that wait for a free slot in the master's pipeline, oldest first.
 type queue struct {
 	requests []Request
-	bytes    int
-	// shut says that there was no room for one since the last Flush. Then there is none
-	// for those behind it either, though they may be smaller: hosts promise that nothing
-	// is executed that came behind a refusal on the same connection.
-	shut bool
+	bytes    int // total size of their updates
+	// refusing is set once an update was refused since the last Flush. Later updates are then
+	// refused too, even smaller ones that would fit: hosts promise that no request is executed
+	// behind a refusal on the same connection.
+	refusing bool
 }
 
-// take adds a request; false if there is no room.
-func (q *queue) take(req Request, l *Limits) bool {
-	if q.shut = q.shut || len(q.requests) >= l.Updates || q.bytes+len(req.Update) > l.Bytes; q.shut {
+// push appends a request, or returns false if the queue refuses it.
+func (q *queue) push(req Request, l *Limits) bool {
+	if q.refusing = q.refusing || len(q.requests) >= l.Updates || q.bytes+len(req.Update) > l.Bytes; q.refusing {
 		return false
 	}
 	q.requests = append(q.requests, req)
@@ -35,55 +35,56 @@ func (q *queue) take(req Request, l *Limits) bool {
 	return true
 }
 
-// stamp notes since when those wait that came after the last Flush.
+// stamp sets queuedAt of the requests that arrived since the last Flush.
 func (q *queue) stamp(now core.Instant) {
-	for k := len(q.requests) - 1; k >= 0 && q.requests[k].since == 0; k-- {
-		q.requests[k].since = now
+	for k := len(q.requests) - 1; k >= 0 && q.requests[k].queuedAt == 0; k-- {
+		q.requests[k].queuedAt = now
 	}
 }
 
-// flight is a proposed value and the requests in it.
-type flight struct {
+// proposal is a proposed value: a batch of updates whose clients wait for answers.
+type proposal struct {
 	core.Proposed
-	tags  []any
-	since core.Instant // when it was proposed first
+	tags       []any        // of the requests, in the order of the batch
+	proposedAt core.Instant // when it was proposed first
 }
 
-// flights finds what was proposed, by ticket and by instance.
-type flights struct {
-	next       core.Ticket
-	first      core.Ticket // no flight has a lower one
-	byTicket   map[core.Ticket]*flight
-	byInstance map[core.Instance]*flight
+// proposals indexes the unanswered proposals by request id and by instance.
+type proposals struct {
+	lastID     core.Ticket // the newest id given out, to a proposal or to an operator's order
+	firstID    core.Ticket // no proposal has a lower id
+	byID       map[core.Ticket]*proposal
+	byInstance map[core.Instance]*proposal
 }
 
-func (f *flights) init() {
-	f.byTicket = map[core.Ticket]*flight{}
-	f.byInstance = map[core.Instance]*flight{}
+func (ps *proposals) init() {
+	ps.byID = map[core.Ticket]*proposal{}
+	ps.byInstance = map[core.Instance]*proposal{}
 }
 
-func (f *flights) at(p core.Proposed) {
-	if fl := f.byTicket[p.Ticket]; fl != nil {
-		fl.Proposed = p
-		f.byInstance[p.Instance] = fl
+// assignInstance records in which instance and ballot the node has proposed a value.
+func (ps *proposals) assignInstance(p core.Proposed) {
+	if prop := ps.byID[p.Ticket]; prop != nil {
+		prop.Proposed = p
+		ps.byInstance[p.Instance] = prop
 	}
 }
 
-// take removes a flight; nil if it is answered already.
-func (f *flights) take(t core.Ticket) *flight {
-	fl := f.byTicket[t]
-	if fl != nil {
-		delete(f.byTicket, t)
-		delete(f.byInstance, fl.Instance)
+// remove removes and returns a proposal; nil if it is answered already.
+func (ps *proposals) remove(id core.Ticket) *proposal {
+	prop := ps.byID[id]
+	if prop != nil {
+		delete(ps.byID, id)
+		delete(ps.byInstance, prop.Instance)
 	}
-	return fl
+	return prop
 }
 
-// oldest returns the flight that has waited longest, nil if there is none.
-func (f *flights) oldest() *flight {
-	for ; f.first <= f.next; f.first++ {
-		if fl := f.byTicket[f.first]; fl != nil {
-			return fl
+// oldest returns the proposal that has waited longest, nil if there is none.
+func (ps *proposals) oldest() *proposal {
+	for ; ps.firstID <= ps.lastID; ps.firstID++ {
+		if prop := ps.byID[ps.firstID]; prop != nil {
+			return prop
 		}
 	}
 	return nil
@@ -107,60 +108,30 @@ func (r *Replica) Submit(req Request) {
 		r.answer(Answer{Tag: req.Tag, Err: ErrDiskFull})
 		return
 	}
-	if !r.queue.take(req, &r.cfg.Limits) {
+	if !r.queue.push(req, &r.cfg.Limits) {
 		r.answer(Answer{Tag: req.Tag, Err: ErrBusy})
 	}
 }
 
-// Read takes in a linearizable read for which Reads().Serve had no lease; it is
-// answered with a view when there is one, or with ErrNotMaster.
-func (r *Replica) Read(tag any) {
-	switch {
-	case !r.node.Waits():
-		r.answer(Answer{Tag: tag, Err: ErrNotMaster})
-	case !r.readable():
-		r.answer(Answer{Tag: tag, Err: ErrNoView})
-	case len(r.waiting) >= r.cfg.Limits.Reads:
-		r.answer(Answer{Tag: tag, Err: ErrBusy})
-	default:
-		r.waiting = append(r.waiting, tag)
-	}
-}
-
-// ReadLocal takes in a dirty read for which Reads().Local had no view; it is
-// answered with this node's newest view, master or not.
-func (r *Replica) ReadLocal(tag any) {
-	if !r.readable() {
-		r.answer(Answer{Tag: tag, Err: ErrNoView})
-		return
-	}
-	if len(r.locals) >= r.cfg.Limits.Reads {
-		r.answer(Answer{Tag: tag, Err: ErrBusy})
-		return
-	}
-	r.locals = append(r.locals, tag)
-}
-
-// propose turns everything that waits into instances, as far as the pipeline
-// has room: a lone update on an idle one leaves at once.
+// propose batches the queued updates into values and proposes them while the master's pipeline
+// has free slots. It never waits for a batch to fill.
 func (r *Replica) propose(now core.Instant) {
-	for len(r.queue.requests) > 0 && r.node.Room() > 0 && !r.full && !r.congested() {
+	for len(r.queue.requests) > 0 && r.node.Room() > 0 && !r.memoryFull && !r.congested() {
 		k, bytes := r.queue.batch(r.log.Piece(core.MaxBatchBytes))
 		if !r.node.Fits(core.BatchBytes(k, bytes)) {
 			return
 		}
-		fl, value := r.nextFlight(k, bytes)
-		fl.since = now
-		r.flights.byTicket[fl.Ticket] = fl
+		prop, value := r.nextProposal(k, bytes)
+		prop.proposedAt = now
+		r.proposals.byID[prop.Ticket] = prop
 		r.counts.batches++
-		r.counts.updates += uint64(len(fl.tags))
-		r.step(now, core.Propose{Ticket: fl.Ticket, Value: value})
+		r.counts.updates += uint64(len(prop.tags))
+		r.step(now, core.Propose{Ticket: prop.Ticket, Value: value})
 	}
 }
 
-// failLateQueue answers the updates that wait for room in the pipeline once the first has
-// waited for a lease period: their clients may do better elsewhere, or later. Those behind
-// it go too, since none may overtake it.
+// failLateQueue refuses all queued updates once the oldest has waited for a lease period, so
+// that their clients can retry. The younger ones are refused too, since none may overtake it.
 func (r *Replica) failLateQueue(now core.Instant) {
 	r.queue.stamp(now)
 	if now >= r.queueDue() {
@@ -173,60 +144,35 @@ func (r *Replica) queueDue() core.Instant {
 	if len(r.queue.requests) == 0 {
 		return core.Never
 	}
-	return r.queue.requests[0].since.Add(r.cfg.Core.LeasePeriod)
+	return r.queue.requests[0].queuedAt.Add(r.cfg.Core.LeasePeriod)
 }
 
-// failLateFlights answers the updates that were proposed one and a half lease periods ago.
+// failLateProposals answers the updates that were proposed one and a half lease periods ago.
 // They are chosen, or the master would have stepped down. But a new master whose memory is
 // full executes a backlog slowly, and without this bound their clients would wait for all of it.
-func (r *Replica) failLateFlights(now core.Instant) {
-	for now >= r.flightsDue() {
-		r.fail(r.flights.take(r.flights.oldest().Ticket), ErrOutcomeUnknown)
+func (r *Replica) failLateProposals(now core.Instant) {
+	for now >= r.proposalsDue() {
+		r.failProposal(r.proposals.remove(r.proposals.oldest().Ticket), ErrOutcomeUnknown)
 	}
 }
 
-// failCovered answers the updates that a snapshot has brought: nobody executes them here.
+// failCovered fails the proposals whose instances an installed snapshot covers: this node
+// never applies those instances, so it has no results for them.
 func (r *Replica) failCovered(through core.Instance) {
-	for t := r.flights.first; t <= r.flights.next; t++ {
-		if fl := r.flights.byTicket[t]; fl != nil && fl.Instance != 0 && fl.Instance <= through {
-			r.fail(r.flights.take(t), ErrOutcomeUnknown)
+	for t := r.proposals.firstID; t <= r.proposals.lastID; t++ {
+		if prop := r.proposals.byID[t]; prop != nil && prop.Instance != 0 && prop.Instance <= through {
+			r.failProposal(r.proposals.remove(t), ErrOutcomeUnknown)
 		}
 	}
 }
 
-// flightsDue is when failLateFlights has something to answer.
-func (r *Replica) flightsDue() core.Instant {
-	fl := r.flights.oldest()
-	if fl == nil {
+// proposalsDue is when failLateProposals has something to answer.
+func (r *Replica) proposalsDue() core.Instant {
+	prop := r.proposals.oldest()
+	if prop == nil {
 		return core.Never
 	}
-	return fl.since.Add(r.cfg.Core.LeasePeriod * 3 / 2)
-}
-
-// readPatience is how long a linearizable read waits, in lease periods. An election takes
-// less; a new master that has a backlog to apply, with its memory full, may take longer.
-const readPatience = 2
-
-// failLateReads answers the waiting reads once the first of them has waited too long.
-// One view answers all of them, so that they wait together since the first came.
-func (r *Replica) failLateReads(now core.Instant) {
-	switch {
-	case len(r.waiting) == 0:
-		r.waitingSince = core.Never
-	case r.waitingSince == core.Never:
-		r.waitingSince = now
-	case now >= r.readsDue():
-		r.waitingSince = core.Never
-		r.failWaiting(ErrBusy)
-	}
-}
-
-// readsDue is when failLateReads has something to answer.
-func (r *Replica) readsDue() core.Instant {
-	if r.waitingSince == core.Never {
-		return core.Never
-	}
-	return r.waitingSince.Add(readPatience * r.cfg.Core.LeasePeriod)
+	return prop.proposedAt.Add(r.cfg.Core.LeasePeriod * 3 / 2)
 }
 
 // failQueue answers every update that was not proposed.
@@ -238,12 +184,12 @@ func (r *Replica) failQueue(err error) {
 	r.queue.requests, r.queue.bytes = r.queue.requests[:0], 0
 }
 
-// batch returns how many updates of the queue's head make the next value, and their
-// bytes: as many as may, or one.
-func (q *queue) batch(most int) (k, bytes int) {
+// batch returns how many updates at the head of the queue form the next value, and their size.
+// The first update is included even if it exceeds maxBytes.
+func (q *queue) batch(maxBytes int) (k, bytes int) {
 	for ; k < min(len(q.requests), core.MaxBatchUpdates); k++ {
 		n := len(q.requests[k].Update)
-		if k > 0 && bytes+n > most {
+		if k > 0 && bytes+n > maxBytes {
 			break
 		}
 		bytes += n
@@ -251,8 +197,8 @@ func (q *queue) batch(most int) (k, bytes int) {
 	return k, bytes
 }
 
-// nextFlight encodes the first k updates of the queue as one value.
-func (r *Replica) nextFlight(k, bytes int) (*flight, core.Value) {
+// nextProposal removes the first k updates from the queue and encodes them as one value.
+func (r *Replica) nextProposal(k, bytes int) (*proposal, core.Value) {
 	updates, tags := make([][]byte, k), make([]any, k)
 	for j, req := range r.queue.requests[:k] {
 		updates[j], tags[j] = req.Update, req.Tag
@@ -261,73 +207,26 @@ func (r *Replica) nextFlight(k, bytes int) (*flight, core.Value) {
 	left := copy(r.queue.requests, r.queue.requests[k:])
 	clear(r.queue.requests[left:])
 	r.queue.requests = r.queue.requests[:left]
-	r.flights.next++
-	return &flight{Proposed: core.Proposed{Ticket: r.flights.next}, tags: tags}, r.node.Batch(updates)
+	r.proposals.lastID++
+	return &proposal{Proposed: core.Proposed{Ticket: r.proposals.lastID}, tags: tags}, r.node.Batch(updates)
 }
 
-// failWithoutMaster answers what waits for a master that this node is no more.
-// Nothing of it was proposed, so it is safe to send it elsewhere.
-func (r *Replica) failWithoutMaster() {
+// failUnlessMaster refuses the queued updates and linearizable reads once the node accepts no
+// more requests. None of them was proposed, so clients can safely send them elsewhere.
+func (r *Replica) failUnlessMaster() {
 	if r.node.Waits() {
 		return
 	}
 	r.failQueue(ErrNotMaster)
-	r.failWaiting(ErrNotMaster)
+	r.failLeaseReads(ErrNotMaster)
 }
 
-// failWaiting answers every linearizable read that waits for a lease.
-func (r *Replica) failWaiting(err error) {
-	for _, tag := range r.waiting {
-		r.answer(Answer{Tag: tag, Err: err})
-	}
-	clear(r.waiting)
-	r.waiting = r.waiting[:0]
-}
-
-// answerReads answers the waiting reads from the published view. now was
-// sampled after they were taken in, and the pair is this owner's newest.
-func (r *Replica) answerReads(now core.Instant) {
-	if !r.readable() {
-		r.failReads()
+// failProposal answers every request of a proposal with an error. The proposal may be nil.
+func (r *Replica) failProposal(prop *proposal, err error) {
+	if prop == nil {
 		return
 	}
-	view := r.applier.fresh()
-	if view == nil {
-		return // an apply job is out; its end brings a view
-	}
-	r.locals = r.answerView(r.locals, view)
-	if r.reads.Leased(func() core.Instant { return now }) {
-		r.waiting = r.answerView(r.waiting, view)
-	}
-}
-
-// failReads answers what waits for a view that will not come.
-func (r *Replica) failReads() {
-	for _, tag := range r.locals {
-		r.answer(Answer{Tag: tag, Err: ErrNoView})
-	}
-	clear(r.locals)
-	r.locals = r.locals[:0]
-	r.failWaiting(ErrNoView)
-}
-
-func (r *Replica) answerView(tags []any, view View) []any {
-	for _, tag := range tags {
-		view.Retain() // it can't be gone: the applier has it
-		r.answer(Answer{Tag: tag, View: view, Instance: r.applier.applied})
-	}
-	clear(tags)
-	return tags[:0]
-}
-
-func (r *Replica) answer(a Answer) { r.out.Answers = append(r.out.Answers, a) }
-
-// fail answers every request of a flight with an error.
-func (r *Replica) fail(fl *flight, err error) {
-	if fl == nil {
-		return
-	}
-	for _, tag := range fl.tags {
+	for _, tag := range prop.tags {
 		r.answer(Answer{Tag: tag, Err: err})
 	}
 }

@@ -9,34 +9,35 @@ import (
 // ReadView is where a Replica publishes what readers may see. Readers on any
 // goroutine use it without asking the Replica's owner.
 //
-// A view costs every update after it a copy of what it touches, so none is taken
-// while nobody reads: the first reader then finds none, which asks for one, and
-// goes to the Replica (Read, ReadLocal) instead.
+// While a view exists, updates must copy what they change, so no view is made while there are
+// no readers. The first reader then finds none and falls back to Replica.Read or ReadLocal;
+// its attempt tells the Replica to make views again.
 type ReadView struct {
-	pair   atomic.Pointer[pair]
-	wanted atomic.Bool // somebody read since the owner last looked
+	state  atomic.Pointer[readState]
+	wanted atomic.Bool // a reader came since the owner last checked
 }
 
-// pair is replaced as one; revoking a lease replaces it too. Its view lives as
-// long as the pair is published, and as long as a reader has retained it.
-type pair struct {
-	view     View // of applied; nil: not taken
+// readState is a view with the lease that covers it. It is immutable and replaced as a whole,
+// also when the lease is revoked. The view lives while it is published or retained by a
+// reader.
+type readState struct {
+	view     View // the state after applied; nil: no view was made
 	applied  core.Instance
-	leaseEnd core.Instant // reads from view are linearizable before this instant
+	leaseEnd core.Instant // reads from view are linearizable before this time
 }
 
 func (r *ReadView) publish(view View, applied core.Instance, leaseEnd core.Instant) {
-	r.pair.Store(&pair{view: view, applied: applied, leaseEnd: leaseEnd})
+	r.state.Store(&readState{view: view, applied: applied, leaseEnd: leaseEnd})
 }
 
-// load returns the pair with its view retained, nil without a view, and notes
-// that it was wanted. A pair whose view is gone has been replaced: look again.
-func (r *ReadView) load() *pair {
+// load returns the readState with its view retained, or nil if it has no view, and notes that
+// a view is wanted. If Retain fails, a newer readState has been published, so it tries again.
+func (r *ReadView) load() *readState {
 	if !r.wanted.Load() {
 		r.wanted.Store(true)
 	}
 	for {
-		p := r.pair.Load()
+		p := r.state.Load()
 		if p == nil || p.view == nil {
 			return nil
 		}
@@ -48,7 +49,7 @@ func (r *ReadView) load() *pair {
 
 // Serve returns a view from which a linearizable read may be answered, however
 // late the answer leaves; the caller releases it. False if this node holds no
-// lease, or no view yet: ask Replica.Read. It takes the pair first and reads the
+// lease, or no view yet: ask Replica.Read. It loads the state first and reads the
 // clock second: the other way round, a node stopped in between would
 // serve a stale view. clock must be read inside the call: no earlier sample will do.
 func (r *ReadView) Serve(clock func() core.Instant) (View, core.Instance, bool) {
@@ -65,13 +66,12 @@ func (r *ReadView) Serve(clock func() core.Instant) (View, core.Instance, bool) 
 
 // Leased reports whether this node holds a lease under which it serves reads.
 func (r *ReadView) Leased(clock func() core.Instant) bool {
-	p := r.pair.Load()
+	p := r.state.Load()
 	return p != nil && clock() < p.leaseEnd
 }
 
-// Local returns the newest view of this node, which may be stale as the cluster
-// goes: a dirty read; the caller releases it. False if there is none yet: ask
-// Replica.ReadLocal.
+// Local returns the newest view of this node for a dirty read: it may lag behind the cluster.
+// The caller releases it. False if there is none yet: ask Replica.ReadLocal.
 func (r *ReadView) Local() (View, core.Instance, bool) {
 	p := r.load()
 	if p == nil {
@@ -82,7 +82,7 @@ func (r *ReadView) Local() (View, core.Instance, bool) {
 
 // Applied returns the last instance that this node has applied and published.
 func (r *ReadView) Applied() core.Instance {
-	if p := r.pair.Load(); p != nil {
+	if p := r.state.Load(); p != nil {
 		return p.applied
 	}
 	return 0

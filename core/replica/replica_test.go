@@ -98,7 +98,7 @@ func (b *bench) flush(k int) {
 	for {
 		out := r.Flush(b.now)
 		require.NoError(b.t, out.Fatal)
-		require.True(b.t, r.node.Waits() || len(r.queue.requests)+len(r.waiting) == 0, "who doesn't lead answers at once: the next turn may be far")
+		require.True(b.t, r.node.Waits() || len(r.queue.requests)+len(r.leaseReads) == 0, "who doesn't lead answers at once: the next turn may be far")
 		b.mail = append(b.mail, out.Send...)
 		for _, a := range out.Answers {
 			if a.Progress != nil {

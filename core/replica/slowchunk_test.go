@@ -67,7 +67,7 @@ func onlyMaster(s core.Seat) func(*bench) {
 
 // Small messages of the old master pass and large ones don't: it can't lead, and a
 // node that waits for a snapshot of it doesn't.
-func TestReplica_WhoWaitsForASilentSourceStandsOnceNobodyLeads(t *testing.T) {
+func TestReplica_ANodeWithASilentSourceCampaignsWhenThereIsNoMaster(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
 	b.nodes[m] = nil
@@ -86,19 +86,19 @@ func TestReplica_WhoWaitsForASilentSourceStandsOnceNobodyLeads(t *testing.T) {
 func TestReplica_ASlowSourceThatFallsSilentIsGivenUpInTime(t *testing.T) {
 	b := newBench(t, 3, onlyMaster(0))
 	r := b.nodes[(b.elect()+1)%3]
-	most := r.firstWait() * (1<<fewTries - 1)
-	for _, patience := range []time.Duration{0, 5 * r.firstWait(), time.Hour} {
+	most := r.firstChunkWait() * (1<<minChunkTries - 1)
+	for _, patience := range []time.Duration{0, 5 * r.firstChunkWait(), time.Hour} {
 		now := b.now
-		r.inst = installer{phase: installFetching, from: 0, patience: patience}
-		r.askChunk(now)
-		for r.inst.phase == installFetching {
-			now = r.inst.deadline
+		r.installer = installer{phase: installFetching, source: 0, expectedWait: patience}
+		r.requestChunk(now)
+		for r.installer.phase == installFetching {
+			now = r.installer.retryAt
 			r.tickInstall(now)
 		}
 		require.Equal(t, most, now.Sub(b.now), "patience %v", patience)
-		require.Equal(t, most, r.chunkDue().Sub(b.now), "the next one may be alive")
-		r.inst.vain++
-		require.Greater(t, r.chunkDue().Sub(b.now), 2*most, "all are slow, or none can be heard")
+		require.Equal(t, most, r.sourceDeadline().Sub(b.now), "the next one may be alive")
+		r.installer.silentSources++
+		require.Greater(t, r.sourceDeadline().Sub(b.now), 2*most, "all are slow, or none can be heard")
 	}
 }
 
@@ -107,20 +107,20 @@ func TestReplica_ASlowSourceThatFallsSilentIsGivenUpInTime(t *testing.T) {
 func TestReplica_ASourceThatAnswersSeldomIsGivenUp(t *testing.T) {
 	b := newBench(t, 3, onlyMaster(0))
 	r := b.nodes[(b.elect()+1)%3]
-	first, now := r.firstWait(), b.now
+	first, now := r.firstChunkWait(), b.now
 	fetch := func(vain, missed, came int) (took time.Duration) {
 		begun := now
-		r.inst = installer{phase: installFetching, from: 0, vain: vain, since: now}
+		r.installer = installer{phase: installFetching, source: 0, silentSources: vain, sourceSince: now}
 		for now < begun.Add(1000*first) {
 			for k := 0; k < missed+came; k++ {
-				r.inst.tries = 0
-				r.askChunk(now)
+				r.installer.tries = 0
+				r.requestChunk(now)
 				if k >= missed { // it comes at once
 					now = now.Add(first / 2)
 					continue
 				}
-				now = r.inst.deadline
-				if r.tickInstall(now); r.inst.phase == installIdle {
+				now = r.installer.retryAt
+				if r.tickInstall(now); r.installer.phase == installIdle {
 					return now.Sub(begun)
 				}
 			}

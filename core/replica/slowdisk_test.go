@@ -63,11 +63,11 @@ func TestReplica_SmallUpdatesThatWaitForASlowDiskAreBounded(t *testing.T) {
 // The votes for them wait as well, and leave a few at a time.
 func TestReplica_ASyncLeavesAloneTheMessagesThatStillWait(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
-	r.held = []heldSend{{position: r.durable}, {position: r.durable + 1}, {position: r.durable + 2}}
-	held := r.held
-	r.release()
-	require.Len(t, r.held, 2)
-	require.Same(t, &held[1], &r.held[0])
+	r.afterSync = []deferredSend{{position: r.durable}, {position: r.durable + 1}, {position: r.durable + 2}}
+	held := r.afterSync
+	r.sendSynced()
+	require.Len(t, r.afterSync, 2)
+	require.Same(t, &held[1], &r.afterSync[0])
 }
 
 // Clients don't hear for ever that a master is busy whose disk hangs.
@@ -85,11 +85,11 @@ func TestReplica_AMasterWhoseDiskHangsLetsAnotherLead(t *testing.T) {
 }
 
 // A peer without an answer asks again: per peer, the same answer waits once.
-func TestReplica_TheSameAnswerWaitsOnce(t *testing.T) {
+func TestReplica_ARepeatedAnswerIsDeferredOnce(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	say := func(to core.Seat, m core.Message) int {
-		r.hold(r.durable+1, core.Envelope{To: to, Msg: m})
-		return len(r.held)
+		r.sendAfterSync(r.durable+1, core.Envelope{To: to, Msg: m})
+		return len(r.afterSync)
 	}
 	require.Equal(t, 1, say(1, &core.Nack{Commit: 4}))
 	require.Equal(t, 1, say(1, &core.Nack{Commit: 4}))

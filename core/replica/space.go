@@ -6,86 +6,95 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// spaceEvery is how often the free space is looked at, at least. Under fast writes it is
-// looked at whenever half a segment was written.
+// spaceEvery is the longest interval between two checks of the free space. It is also checked
+// whenever half a segment has been written.
 const spaceEvery = time.Second
 
-// With less than so much room beside what its checkpoints may write, a node gives up the log
-// that only its retention keeps. What a checkpoint may write grows as soon as one is begun.
+// Space is short when less than about this much is free beyond what checkpoints may write. The
+// margin is needed because that amount grows as soon as a checkpoint begins.
 const (
 	shortSegments = 4
 	shortBytes    = 8 << 20
 )
 
-// space watches the disks of log and store, which may be one. Room that runs short is made
-// first: the state is written early, and the log below it goes whatever its retention. A
-// node that is short of room all the same refuses what grows, early enough that a
-// checkpoint can always finish and let the log go.
-type space struct {
-	at    core.Instant
-	busy  bool
-	seen  int64  // bytes that the log had written at the last look for their sake
-	log   uint64 // free for the log, as last seen
-	store uint64 // free for the store
-	known bool
-	news  bool // what was seen last has not been judged
-	short bool // the state is written early
-	cut   bool // the log's retention doesn't count
-	low   bool // growth is refused
-	full  bool // a write found no room; tried again every retryFull
-	retry core.Instant
+// spaceMonitor watches the free space of the log's disk and the store's, which may be the
+// same. When space gets short, the node checkpoints early and removes log regardless of
+// retention. If it gets low all the same, the node refuses updates that grow the store, early
+// enough that a checkpoint can still finish and free the log.
+type spaceMonitor struct {
+	checkAt        core.Instant
+	busy           bool
+	writtenAtCheck int64        // bytes that the log had written when its growth last caused a check
+	logFree        uint64       // free bytes on the log's disk at the last check
+	storeFree      uint64       // likewise on the store's disk
+	known          bool         // a check has succeeded
+	unevaluated    bool         // evaluateSpace has not seen the last check yet
+	short          bool         // checkpoints are written early
+	dropRetention  bool         // the log's retention doesn't count
+	low            bool         // updates that grow the store are refused
+	full           bool         // a write failed for lack of space
+	retryAt        core.Instant // while full, the log is not written before this time
 }
 
-// noteFull notes that a write found no room.
-func (r *Replica) noteFull(now core.Instant) {
-	r.becameLow(now)
+// noteDiskFull records that a write failed for lack of space, and schedules the retry.
+func (r *Replica) noteDiskFull(now core.Instant) {
+	r.handOverForSpace(now)
 	r.space.full, r.space.low = true, true
-	r.space.retry = now.Add(retryFull)
-	r.space.at = now
+	r.space.retryAt = now.Add(diskFullRetry)
+	r.space.checkAt = now
 }
 
-// wrote notes that the log has grown to so many bytes since the start.
-func (s *space) wrote(now core.Instant, bytes, segment int64) {
-	if bytes-s.seen >= segment/2 {
-		s.seen, s.at = bytes, now
+// noteWritten schedules a check after each half segment. bytes is the total that the log has
+// written since the start.
+func (s *spaceMonitor) noteWritten(now core.Instant, bytes, segment int64) {
+	if bytes-s.writtenAtCheck >= segment/2 {
+		s.writtenAtCheck, s.checkAt = bytes, now
 	}
 }
 
-// tickSpace looks at the free space, in a job: it is a system call.
+// spaceCheckDue is when tickSpace has something to do.
+func (r *Replica) spaceCheckDue() core.Instant {
+	if r.space.busy {
+		return core.Never
+	}
+	return r.space.checkAt
+}
+
+// tickSpace checks the free space. That is a system call, so it runs as a job.
 func (r *Replica) tickSpace(now core.Instant) {
 	s := &r.space
-	if s.busy || now < s.at {
+	if now < r.spaceCheckDue() {
 		return
 	}
-	s.busy, s.at = true, now.Add(spaceEvery)
+	s.busy, s.checkAt = true, now.Add(spaceEvery)
 	var log, store uint64
 	var err, err2 error
 	run := func() {
 		log, err = r.disk.Free()
 		store, err2 = r.sm.Free()
 	}
-	r.job(JobUpkeep, run, func(now core.Instant) {
+	r.startJob(JobUpkeep, run, func(now core.Instant) {
 		s.busy = false
 		if err == nil && err2 == nil {
-			s.log, s.store, s.known, s.news = log, store, true, true
+			s.logFree, s.storeFree, s.known, s.unevaluated = log, store, true, true
 		}
-		r.judgeSpace(now)
+		r.evaluateSpace(now)
 	})
 }
 
-// becameLow lets another node lead, once, when this one runs short of room: the
-// others may have it.
-func (r *Replica) becameLow(now core.Instant) {
+// handOverForSpace makes one attempt to hand over when a master's space becomes low: another
+// node may have more. Call it before setting space.low.
+func (r *Replica) handOverForSpace(now core.Instant) {
 	if !r.space.low && r.node.Role() == core.RoleMaster {
-		r.tryHandOver(now, &handOver{to: core.NoSeat, ended: func(core.Instant, error) {}})
+		r.tryHandOver(now, &handOver{to: core.NoSeat, onDone: func(core.Instant, error) {}})
 	}
 }
 
-// judgeSpace decides whether room is short, and whether growth is refused: while the log has
-// less than a segment free, or the store less than the running and the next checkpoint may
-// write, and a segment, for that may come to the same disk. Under load a look at the disks
-// ends while something is applied; the end of that judges what it saw.
-func (r *Replica) judgeSpace(now core.Instant) {
+// evaluateSpace decides whether space is short or low. It is low if the log has less than a
+// segment free, or the store less than the running and the next checkpoint may write plus a
+// segment, since the log may share its disk. The state machine can't be asked during an apply
+// job, so noteApplied calls this again afterwards.
+func (r *Replica) evaluateSpace(now core.Instant) {
 	s := &r.space
 	if !s.known || r.applier.busy {
 		return
@@ -93,31 +102,32 @@ func (r *Replica) judgeSpace(now core.Instant) {
 	segment := uint64(r.cfg.SegmentBytes)
 	need := uint64(r.sm.Need()) + segment
 	wanted := need + max((shortSegments-1)*segment, shortBytes)
-	s.short, s.cut = min(s.log, s.store) < wanted, s.log < wanted
-	if s.low { // so that it does not go to and fro
+	s.short, s.dropRetention = min(s.logFree, s.storeFree) < wanted, s.logFree < wanted
+	if s.low { // hysteresis
 		segment += segment / 4
 		need += need / 4
 	}
-	if low := s.full || s.log < segment || s.store < need; low != s.low {
-		r.becameLow(now)
+	if low := s.full || s.logFree < segment || s.storeFree < need; low != s.low {
+		r.handOverForSpace(now)
 		s.low = low
-		r.ckpt.tendSoon(now)
+		r.checkpointer.endRest(now)
 	}
-	if s.news { // not after every apply
-		s.news = false
-		r.relieve()
+	if s.unevaluated { // not after every apply
+		s.unevaluated = false
+		r.checkpointForSpace()
 	}
 }
 
-// relieve has the state written early while room is short, if that lets a segment of the log
-// go, or if the next checkpoint may need more than a segment's worth of room. Not during Apply.
-func (r *Replica) relieve() {
-	if !r.space.short || len(r.admin.checkpoints) > 0 || r.rebuilding || r.stopping.on {
+// checkpointForSpace requests early checkpoints while space is short, if they free a segment
+// of the log, or if the next checkpoint may already need more than a segment. No apply job may
+// be running.
+func (r *Replica) checkpointForSpace() {
+	if !r.space.short || len(r.orders.checkpoints) > 0 || r.rebuilding || r.stopping.begun {
 		return
 	}
 	applied := r.applier.applied
-	gains := r.log.Collapsible(applied+1, 1) > r.log.Collapsible(r.covered(), 1)
+	gains := r.log.Collapsible(applied+1, 1) > r.log.Collapsible(r.restartNeedsFrom(), 1)
 	if gains || r.sm.Need() > r.cfg.SegmentBytes {
-		r.admin.checkpoints = append(r.admin.checkpoints, checkpointWait{at: applied, twice: true, room: true})
+		r.orders.checkpoints = append(r.orders.checkpoints, checkpointWait{instance: applied, both: true, forSpace: true})
 	}
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -8,12 +9,12 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// Status is a snapshot for people and tools.
+// Status describes a Replica at one moment, for people and tools.
 type Status struct {
 	Name        string
 	Role        core.Role
 	Serving     bool   // master, past its barrier, lease held
-	Takes       bool   // updates wait here, and aren't refused: it leads, or is about to again
+	Takes       bool   // updates are queued, not refused: the node is master, or about to be again
 	Master      string // as far as known; "" if none
 	Ballot      core.Ballot
 	Promised    core.Ballot
@@ -25,11 +26,11 @@ type Status struct {
 	LeaseLeft   time.Duration
 	Patience    time.Duration // how long it waits, as a master, for an update to be chosen
 	Stays       time.Duration // how long it stays master, though the others learn nothing from it
-	Waiting     string        // why this node doesn't vote, lead or get updates chosen, and who is missing
+	Waiting     string        // why this node doesn't vote, lead or get updates chosen, and which nodes are missing
 	Incarnation core.Incarnation
 	Cluster     core.Incarnation
 	Voter       bool
-	Heard       core.Instance     // highest that anybody said is chosen
+	Heard       core.Instance     // highest instance that any node has reported as chosen
 	Vote        core.Vote         // of this node
 	Votes       []VoterStatus     // what it knows of all voters, itself included; empty until the cluster is founded
 	Members     core.Membership   // as far as this node knows what is chosen
@@ -39,14 +40,14 @@ type Status struct {
 	// ReplayFrom and ReplayThrough are what this start had to execute again.
 	ReplayFrom, ReplayThrough core.Instance
 	Checkpoint, Older         core.Instance // of the two checkpoints on disk
-	Frozen                    core.Instance // being written
-	Slices                    uint64        // of checkpoints and looking after the tree
+	Frozen                    core.Instance // instance of the immutable state that is being written; 0: none
+	Slices                    uint64        // slices of checkpoints and of the store's upkeep since the start
 	Full                      bool          // apply waits for the running checkpoint
 	Log                       tlog.Stats
 	Kept                      core.Instance // the log is needed from here on
 	UpkeepError               string
 	DiskFree                  uint64 // bytes, for the log or the store, whichever has less; 0: not known
-	DiskLow, DiskFull         bool   // growth is refused; a write found no room
+	DiskLow, DiskFull         bool   // growth is refused; a write failed for lack of space
 	Verdict                   core.Verdict
 	Diverged                  uint64 // how often this node was found to differ
 	Rebuilding                bool
@@ -55,7 +56,7 @@ type Status struct {
 	ChunksSent                uint64 // of snapshots
 	Collapsing                bool
 	Protocol                  ProtocolStatus
-	// Refused counts foreign bytes and identities by reason.
+	// Refused counts refused messages and identities by reason.
 	Refused map[string]uint64
 }
 
@@ -68,7 +69,7 @@ type VoterStatus struct {
 	Vote core.Vote
 }
 
-// InstallStatus is how far the installing of a snapshot is.
+// InstallStatus is the progress of installing a snapshot.
 type InstallStatus struct {
 	Running  bool
 	From     string
@@ -102,28 +103,28 @@ func (r *Replica) Status(now core.Instant) Status {
 	return s
 }
 
-// stateStatus fills in what stands below the node: store, log, disk.
+// stateStatus fills in the fields about store, log and disk.
 func (r *Replica) stateStatus(now core.Instant, s *Status) {
 	s.ReplayFrom, s.ReplayThrough = r.replay.from, r.replay.through
 	s.Checkpoint, s.Older = r.sm.Checkpoints()
-	s.Frozen, s.Slices, s.Full = r.ckpt.frozen, r.ckpt.slices, r.full
-	s.Log, s.Kept, s.UpkeepError = r.log.Stats(), r.kept(now), r.upkeep.error
-	s.DiskFree, s.DiskLow, s.DiskFull = min(r.space.log, r.space.store), r.space.low, r.space.full
+	s.Frozen, s.Slices, s.Full = r.checkpointer.immutable, r.checkpointer.slices, r.memoryFull
+	s.Log, s.Kept, s.UpkeepError = r.log.Stats(), r.logNeededFrom(now), r.upkeep.lastError
+	s.DiskFree, s.DiskLow, s.DiskFull = min(r.space.logFree, r.space.storeFree), r.space.low, r.space.full
 	s.Verdict, s.Diverged, s.Rebuilding = r.verdict, r.counts.diverged, r.rebuilding
-	in := &r.inst
-	s.Install = InstallStatus{Running: in.phase != installIdle, Instance: in.instance, Chunks: in.chunks, Done: in.done, Error: in.error}
+	in := &r.installer
+	s.Install = InstallStatus{Running: in.phase != installIdle, Instance: in.instance, Chunks: in.chunks, Done: in.completed, Error: in.lastError}
 	if s.Install.Running {
-		s.Install.From = r.node.NameOf(in.from)
+		s.Install.From = r.node.NameOf(in.source)
 	}
 	s.Protocol = r.protocolStatus()
-	s.Exports, s.ChunksSent, s.Collapsing = len(r.exports), r.counts.chunks, r.admin.collapse != nil
+	s.Exports, s.ChunksSent, s.Collapsing = len(r.exports), r.counts.chunks, r.orders.collapse != nil
 }
 
 // waitingFor says in a sentence why this node can't take part fully.
 func (r *Replica) waitingFor() string {
 	missing, awaited := strings.Join(r.node.Missing(), ", "), strings.Join(r.node.Awaited(), ", ")
 	switch {
-	case r.verdict == core.VerdictDiverged || r.resetting != "":
+	case r.verdict == core.VerdictDiverged || r.resetLabel != "":
 		return "its state differs from the others': it is set aside, and a snapshot will replace it"
 	case r.verdict == core.VerdictUnverified:
 		return "the nodes' states differ and no majority agrees: nobody serves"
@@ -160,4 +161,39 @@ func (r *Replica) waitingFor() string {
 	default:
 		return ""
 	}
+}
+
+// ProtocolStatus is what the node knows of the cluster's rules and of the others'
+// digests.
+type ProtocolStatus struct {
+	Rule        core.Rule
+	Datacentres []string // of the voters
+	Setting     core.Setting
+	// Version is the cluster's protocol version, and Since the instance that introduced it (0: the
+	// cluster was founded with it). Speaks is the newest version that this node supports.
+	Version, Speaks byte
+	Since           core.Instance
+	Awaited         []string // datacentres whose votes are missing for a value that a majority has accepted
+	// Differences lists where the configuration file disagrees with the cluster, one sentence
+	// each.
+	Differences []string
+	// ChainsCompared and DigestsCompared count the comparisons of peers' digests with this node's.
+	// Divergence describes a mismatch.
+	ChainsCompared, DigestsCompared uint64
+	// TooFar names the last node that used an implausibly high ballot; "" if none did.
+	TooFar     string
+	Divergence string
+}
+
+func (r *Replica) protocolStatus() ProtocolStatus {
+	n := r.node
+	s := ProtocolStatus{Rule: n.Rule(), Setting: n.Setting(), Awaited: n.Awaited(), Differences: n.Differences(), Divergence: n.Divergence()}
+	s.Speaks = n.Speaks()
+	s.Version, s.Since = n.Version()
+	s.Datacentres = n.Membership().Datacentres()
+	s.ChainsCompared, s.DigestsCompared = n.Compared()
+	if from, b := n.TooFar(); !b.IsZero() {
+		s.TooFar = fmt.Sprintf("ballot %v, in which %s or somebody in its name spoke, is too far above this node's own: refused", b, r.node.NameOf(from))
+	}
+	return s
 }

@@ -6,74 +6,82 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// stopping is a stop under way, of a node that hands over first if it leads.
+// stopping is the state of a shutdown. A master hands over first.
 type stopping struct {
-	on  bool
-	tag any
-	why error // given up: nothing touches the store any more; nil: an operator wants it
-	// until is how long a master that has handed over waits for its successor's
-	// heartbeat, which says that what it had to tell has arrived. Its end closes
-	// connections, and with them may go what is still on its way: a peer that never
-	// heard of the release keeps its grant, and the new master is one vote short
-	// for a lease period. Never: it waits for nothing.
-	until core.Instant
+	begun   bool
+	tag     any
+	failure error // the error that forces the stop, after which the store is left alone; nil: an operator's stop
+	// successorDeadline is until when a master that has handed over waits for its successor's
+	// heartbeat. Exiting earlier closes connections and may lose the release of the lease: a peer
+	// that misses it keeps its grant, and the new master is one vote short for a lease period.
+	// Never: the node isn't waiting.
+	successorDeadline core.Instant
 }
 
 // Stop prepares a clean stop: a master hands over, then what is applied is
 // written to the tree, so that the next start has little to replay. The Answer
 // says that the host may close; it needn't wait for it.
 func (r *Replica) Stop(now core.Instant, tag any) {
-	if r.stopping.on {
+	if r.stopping.begun {
 		r.answer(Answer{Tag: tag})
 		return
 	}
-	r.stopping = stopping{on: true, tag: tag, until: core.Never}
-	r.admin.checkpoints = slices.DeleteFunc(r.admin.checkpoints, func(w checkpointWait) bool { return w.room })
+	r.stopping = stopping{begun: true, tag: tag, successorDeadline: core.Never}
+	r.orders.checkpoints = slices.DeleteFunc(r.orders.checkpoints, func(w checkpointWait) bool { return w.forSpace })
 	if r.node.Role() == core.RoleMaster {
-		r.leave(now)
+		r.handOverForStop(now)
 		return
 	}
-	r.stopCheckpoint()
+	r.finishStop()
 }
 
-// giveUp ends the process because it can't execute what is chosen any more. A master lets
-// another node lead first: started again, it would be the only one that needn't wait for its
-// old lease, so it would lead, and fail, for ever.
-func (r *Replica) giveUp(now core.Instant, why error) {
+// stopWithError ends the process because it can no longer apply chosen entries. A master hands
+// over first. Otherwise, after a restart, it would be the only node that needn't wait for its
+// old lease, so it would be elected and fail again, for ever.
+func (r *Replica) stopWithError(now core.Instant, why error) {
 	switch {
-	case r.stopping.why != nil: // it is about to
+	case r.stopping.failure != nil: // already stopping for an earlier error
 	case r.node.Role() != core.RoleMaster:
-		r.out.Fatal = why
+		r.output.Fatal = why
 	default:
-		r.stopping.on, r.stopping.why, r.stopping.until = true, why, core.Never
-		r.full = false // nothing will be applied any more
-		r.leave(now)
+		r.stopping.begun, r.stopping.failure, r.stopping.successorDeadline = true, why, core.Never
+		r.memoryFull = false // nothing will be applied any more
+		r.handOverForStop(now)
 	}
 }
 
-// leave hands over, and gives the successor time to be heard.
-func (r *Replica) leave(now core.Instant) {
-	r.tryHandOver(now, &handOver{to: core.NoSeat, until: now.Add(r.patience()), ended: func(now core.Instant, _ error) {
-		r.stopping.until = now.Add(r.cfg.Core.LeasePeriod / 2)
+// handOverForStop hands over, and then starts the wait for the successor's heartbeat.
+func (r *Replica) handOverForStop(now core.Instant) {
+	r.tryHandOver(now, &handOver{to: core.NoSeat, deadline: now.Add(r.handOverTimeout()), onDone: func(now core.Instant, _ error) {
+		r.stopping.successorDeadline = now.Add(r.cfg.Core.LeasePeriod / 2)
 	}})
 }
 
-// tickStop goes on with a stop once another node leads, or takes too long.
+// stopDue is when a stop gives up waiting for the successor.
+func (r *Replica) stopDue() core.Instant {
+	if !r.stopping.begun {
+		return core.Never
+	}
+	return r.stopping.successorDeadline
+}
+
+// tickStop continues a stop once a master is known, or the wait for one has timed out.
 func (r *Replica) tickStop(now core.Instant) {
-	if s := &r.stopping; s.on && s.until != core.Never && (now >= s.until || r.node.Master() != core.NoSeat) {
-		s.until = core.Never
-		r.stopCheckpoint()
+	if due := r.stopDue(); due != core.Never && (now >= due || r.node.Master() != core.NoSeat) {
+		r.stopping.successorDeadline = core.Never
+		r.finishStop()
 	}
 }
 
-// stopped reports whether a stop has nothing more to write: the host may close as soon as no
-// job is out, so the next process goes on with what can wait.
-func (r *Replica) stopped() bool { return r.stopping.on && len(r.admin.checkpoints) == 0 }
+// stopped reports whether a stop has no checkpoint left to write. The host closes as soon as
+// no job runs, so upkeep is left to the next process.
+func (r *Replica) stopped() bool { return r.stopping.begun && len(r.orders.checkpoints) == 0 }
 
-// stopCheckpoint is what follows, whether the hand-over came about or not.
-func (r *Replica) stopCheckpoint() {
-	if r.stopping.why != nil {
-		r.out.Fatal = r.stopping.why
+// finishStop follows the hand-over, successful or not: it reports the failure, or requests the
+// final checkpoint.
+func (r *Replica) finishStop() {
+	if r.stopping.failure != nil {
+		r.output.Fatal = r.stopping.failure
 		return
 	}
 	if r.rebuilding {

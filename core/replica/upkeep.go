@@ -9,93 +9,102 @@ import (
 
 // Limits of what keeps the log beyond its retention.
 const (
-	feedHold      = 60 * time.Second // a peer that answered within this holds it
-	feedHoldBytes = 2 << 30          // but only so much
+	feedHold      = 60 * time.Second // a peer that was fed within this time pins the log
+	feedHoldBytes = 2 << 30          // unless the log exceeds its retention by this much
 )
 
-// upkeepEvery is how often the log is looked at for work, at least.
+// upkeepEvery is the longest interval between two checks for upkeep of the log.
 const upkeepEvery = time.Second
 
-// upkeep looks after the log: compresses, removes and prepares, a piece at a time.
+// upkeep compresses, removes and prepares segments of the log, one job at a time.
 type upkeep struct {
-	busy bool
-	at   core.Instant
+	busy  bool
+	dueAt core.Instant
 	// fed[seat] is what was last sent to a peer, and when.
-	fed   []feeding
-	done  uint64
-	error string // of the last piece, "" if it went well
+	fed       []feedProgress
+	done      uint64
+	lastError string // of the last job; "" if it succeeded
 }
 
-type feeding struct {
-	from core.Instance
-	at   core.Instant
+type feedProgress struct {
+	from   core.Instance
+	sentAt core.Instant
 }
 
-// soon has the log looked at within a moment.
-func (u *upkeep) soon(now core.Instant) { u.at = min(u.at, now.Add(upkeepEvery/10)) }
+// scheduleSoon brings the next check for upkeep forward.
+func (u *upkeep) scheduleSoon(now core.Instant) { u.dueAt = min(u.dueAt, now.Add(upkeepEvery/10)) }
 
-// fedTo notes that a peer is being fed from instance i on.
-func (u *upkeep) fedTo(seat core.Seat, i core.Instance, now core.Instant) {
-	u.fed[seat] = feeding{from: i, at: now}
+// noteFeed notes that a peer is being fed from instance i on.
+func (u *upkeep) noteFeed(seat core.Seat, i core.Instance, now core.Instant) {
+	u.fed[seat] = feedProgress{from: i, sentAt: now}
 }
 
-// covered is the instance from which on a restart needs the log, whichever checkpoint it
-// finds. One found at open counts once this process has written one.
-func (r *Replica) covered() core.Instance {
-	if !r.ckpt.written {
+// restartNeedsFrom is the first instance that a restart may replay, whichever of the two
+// checkpoints it finds. It is 0, which keeps the whole log, until this process has written a
+// checkpoint.
+func (r *Replica) restartNeedsFrom() core.Instance {
+	if !r.checkpointer.written {
 		return 0
 	}
 	newest, older := r.sm.Checkpoints()
 	return min(newest, older) + 1
 }
 
-// kept is the instance from which on the log is needed: by a restart, by peers that are
-// being fed, by snapshots that are being read. Peers can do with another snapshot: they
-// keep no log for which updates are refused.
-func (r *Replica) kept(now core.Instant) core.Instance {
-	keep := r.covered()
+// logNeededFrom is the first instance that a restart, a peer that is being fed, or an open
+// export needs. Peers don't count while space is low or the log is far above its retention:
+// they can fetch a newer snapshot instead.
+func (r *Replica) logNeededFrom(now core.Instant) core.Instance {
+	keep := r.restartNeedsFrom()
 	if keep == 0 || r.space.low || r.log.Stats().Bytes > r.cfg.Retention.Bytes+feedHoldBytes {
 		return keep
 	}
 	for _, f := range r.upkeep.fed {
-		if f.from != 0 && now < f.at.Add(r.cfg.FeedHold) {
+		if f.from != 0 && now < f.sentAt.Add(r.cfg.FeedHold) {
 			keep = min(keep, f.from)
 		}
 	}
 	for _, e := range r.exports {
-		keep = min(keep, e.export.Instance()+1)
+		keep = min(keep, e.snapshot.Instance()+1)
 	}
 	return keep
+}
+
+// upkeepDue is when startUpkeep has something to do.
+func (r *Replica) upkeepDue() core.Instant {
+	if r.upkeep.busy || r.quiescing() || r.stopped() {
+		return core.Never
+	}
+	return r.upkeep.dueAt
 }
 
 // startUpkeep hands out the next piece of work on the log.
 func (r *Replica) startUpkeep(now core.Instant) {
 	u := &r.upkeep
-	if u.busy || now < u.at || r.quiet() || r.stopped() {
+	if now < r.upkeepDue() {
 		return
 	}
-	u.at = now.Add(upkeepEvery)
-	r.ckpt.more = true // a reader may have released an older state
-	kept := r.kept(now)
-	if c := r.admin.collapse; c != nil && c.removing && r.log.Collapsible(kept, c.leave) == 0 {
-		r.collapsed()
+	u.dueAt = now.Add(upkeepEvery)
+	r.checkpointer.mayHaveWork = true // a reader may have released an older state
+	kept := r.logNeededFrom(now)
+	if c := r.orders.collapse; c != nil && c.removing && r.log.Collapsible(kept, c.leave) == 0 {
+		r.finishCollapse()
 	}
 	j := r.log.NextUpkeep(kept, r.retention())
 	if j == nil {
-		r.collapsed()
+		r.finishCollapse()
 		return
 	}
 	u.busy = true
-	r.job(JobUpkeep, j.Run, func(now core.Instant) { r.finishUpkeep(now, j) })
+	r.startJob(JobUpkeep, j.Run, func(now core.Instant) { r.finishUpkeep(now, j) })
 }
 
-// retention is how much of the log stays below what is needed; none while an
-// operator's collapse removes, or room is short.
+// retention is how much of the log stays below logNeededFrom. An operator's collapse or a
+// shortage of space overrides the configured value.
 func (r *Replica) retention() tlog.Retention {
-	if c := r.admin.collapse; c != nil && c.removing {
+	if c := r.orders.collapse; c != nil && c.removing {
 		return tlog.Retention{Segments: c.leave}
 	}
-	if r.space.cut {
+	if r.space.dropRetention {
 		return tlog.Retention{}
 	}
 	return r.cfg.Retention
@@ -107,11 +116,11 @@ func (r *Replica) finishUpkeep(now core.Instant, j *tlog.UpkeepJob) {
 	u.done++
 	_, err := r.log.FinishUpkeep(j)
 	if err != nil {
-		u.error = err.Error()
-		u.at = now.Add(upkeepEvery)
+		u.lastError = err.Error()
+		u.dueAt = now.Add(upkeepEvery)
 		return
 	}
-	u.error = ""
-	u.at = now
-	r.removed(now)
+	u.lastError = ""
+	u.dueAt = now
+	r.noteCollapseProgress(now)
 }

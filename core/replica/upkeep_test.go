@@ -52,7 +52,7 @@ func TestReplica_ARestartReplaysFromTheCheckpointOnly(t *testing.T) {
 	require.Equal(t, 36, b.submit(0, "last").Result)
 }
 
-func TestReplica_TheMasterFreezesWhatIsOld(t *testing.T) {
+func TestReplica_TheMasterProposesAFreezePointForOldChanges(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
 	b.write(m, 0, 3)
@@ -76,7 +76,7 @@ func TestReplica_TheLogIsCutBelowTheOlderCheckpoint(t *testing.T) {
 	require.LessOrEqual(t, st.Log.First, st.Older+1, "a restart from the older checkpoint needs the rest")
 }
 
-func TestReplica_WhoWasAwayTooLongGetsASnapshot(t *testing.T) {
+func TestReplica_ANodeThatWasAwayTooLongGetsASnapshot(t *testing.T) {
 	b := newBench(t, 3, small(10))
 	m := b.elect()
 	b.write(m, 0, 10)
@@ -100,7 +100,7 @@ func TestReplica_WhoWasAwayTooLongGetsASnapshot(t *testing.T) {
 }
 
 // A wiped node asks for the first instance until it has a snapshot, which may never reach it.
-func TestReplica_WhoAsksForWhatTheLogHoldsNoMoreKeepsNothingOfIt(t *testing.T) {
+func TestReplica_APeerThatAsksForRemovedEntriesPinsNoLog(t *testing.T) {
 	b := newBench(t, 3, small(10))
 	m := b.elect()
 	away := core.Seat((m + 1) % 3)
@@ -117,14 +117,14 @@ func TestReplica_WhoAsksForWhatTheLogHoldsNoMoreKeepsNothingOfIt(t *testing.T) {
 }
 
 // What it asked for may have been removed while that was being read.
-func TestReplica_WhoIsOfferedASnapshotKeepsNothingOfTheLog(t *testing.T) {
+func TestReplica_APeerThatIsOfferedASnapshotPinsNoLog(t *testing.T) {
 	b := newBench(t, 3, small(10))
 	m := b.elect()
 	b.write(m, 0, 30)
 	b.until("a checkpoint", func() bool { return b.status(m).Checkpoint > 5 })
 	r, peer := b.nodes[m], core.Seat((m+1)%3)
-	r.upkeep.fedTo(peer, 5, b.now)
-	r.offer(core.Feed{Envelope: core.Envelope{To: peer}, From: 5})
+	r.upkeep.noteFeed(peer, 5, b.now)
+	r.offerSnapshot(core.Feed{Envelope: core.Envelope{To: peer}, From: 5})
 	require.Zero(t, r.upkeep.fed[peer])
 }
 
@@ -154,12 +154,12 @@ func TestReplica_ASnapshotGoesOnFromAnotherSource(t *testing.T) {
 func TestReplica_HalfASnapshotGoesWhenTheLogIsFaster(t *testing.T) {
 	b := newBench(t, 1)
 	b.elect()
-	in := &b.nodes[0].inst
-	in.imp = &journalImport{j: b.sms[0], want: kept{At: b.nodes[0].applier.applied + 1}}
+	in := &b.nodes[0].installer
+	in.incoming = &journalImport{j: b.sms[0], want: kept{At: b.nodes[0].applier.applied + 1}}
 	b.turn()
-	require.NotNil(t, in.imp, "another source may have the rest")
+	require.NotNil(t, in.incoming, "another source may have the rest")
 	b.write(0, 0, 1)
-	require.Nil(t, in.imp)
+	require.Nil(t, in.incoming)
 }
 
 func TestReplica_CollapseByHandTellsItsSteps(t *testing.T) {
@@ -205,7 +205,7 @@ func TestReplica_CollapsesThatAreOrderedTogetherRunOnce(t *testing.T) {
 		require.Equal(t, n, b.progress[name], name)
 	}
 	require.Equal(t, 2, b.status(0).Log.Segments, "of %d", segments)
-	require.Nil(t, b.nodes[0].admin.collapse)
+	require.Nil(t, b.nodes[0].orders.collapse)
 }
 
 func TestReplica_StopLeavesNothingToReplay(t *testing.T) {
@@ -247,7 +247,7 @@ func TestReplica_ALateCheckpointHoldsApplyBack(t *testing.T) {
 
 // What was proposed before it was known that there is no room is answered in time as
 // well, though nobody can say how it ends: it is chosen, and applied later.
-func TestReplica_ALateCheckpointLeavesTheOutcomeOfAFlightUnknown(t *testing.T) {
+func TestReplica_ALateCheckpointLeavesTheOutcomeOfAProposalUnknown(t *testing.T) {
 	b := newBench(t, 1, small(10))
 	b.elect()
 	b.hold[0] = true
@@ -334,7 +334,7 @@ func TestReplica_ADiskThatFillsUnderLoadIsNoticedInTime(t *testing.T) {
 }
 
 // Log and store may have disks of their own: each is held against what comes to it.
-func TestReplica_GrowthNeedsRoomOnBothDisks(t *testing.T) {
+func TestReplica_GrowthNeedsSpaceOnBothDisks(t *testing.T) {
 	b := newBench(t, 1)
 	b.elect()
 	store := simdisk.NewMem(0)
@@ -355,8 +355,8 @@ func TestReplica_TheDiskIsLookedAtAfterACheckpoint(t *testing.T) {
 	b := newBench(t, 1, small(10))
 	b.elect()
 	b.write(0, 0, 9)
-	next := b.nodes[0].space.at
-	b.until("a look at the disk", func() bool { return b.nodes[0].space.at != next })
+	next := b.nodes[0].space.checkAt
+	b.until("a look at the disk", func() bool { return b.nodes[0].space.checkAt != next })
 	b.disks[0].SetCapacity(b.disks[0].Used() + 1<<20) // less than a segment
 	b.write(0, 9, 1)
 	b.pass(spaceEvery / 10)
@@ -365,7 +365,7 @@ func TestReplica_TheDiskIsLookedAtAfterACheckpoint(t *testing.T) {
 }
 
 // The others may have room for what a master has to refuse.
-func TestReplica_AMasterShortOfRoomLetsAnotherLead(t *testing.T) {
+func TestReplica_AMasterShortOfSpaceHandsOver(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
 	b.write(m, 0, 3)
@@ -383,13 +383,13 @@ func TestReplica_ASnapshotThatCantBePutInPlaceStopsTheNode(t *testing.T) {
 		b := newBench(t, 1)
 		b.elect()
 		r := b.nodes[0]
-		r.inst = installer{phase: installFinishing, busy: true, imp: &journalImport{j: b.sms[0]}, deadline: core.Never}
+		r.installer = installer{phase: installFinishing, busy: true, incoming: &journalImport{j: b.sms[0]}, retryAt: core.Never}
 		if r.node.Role() == core.RoleMaster { // never on a master: let it be none
 			r.step(b.now, core.DropMaster{})
 		}
-		r.installed(b.now, c.err)
-		require.Equal(t, c.stops, r.out.Fatal != nil, "%v", c.err)
-		require.Equal(t, c.stops, r.inst.phase != installIdle)
+		r.finishInstall(b.now, c.err)
+		require.Equal(t, c.stops, r.output.Fatal != nil, "%v", c.err)
+		require.Equal(t, c.stops, r.installer.phase != installIdle)
 	}
 }
 
@@ -397,9 +397,9 @@ func TestReplica_ASnapshotThatCantBePutInPlaceStopsTheNode(t *testing.T) {
 func TestReplica_NoViewIsKeptOnWhatASnapshotReplaces(t *testing.T) {
 	b := newBench(t, 1)
 	r, j := b.nodes[0], b.sms[0]
-	r.show(j.View(), 0)
-	r.inst = installer{phase: installFinishing, busy: true, imp: &journalImport{j: j}}
-	r.installed(b.now, nil)
+	r.publishView(j.View(), 0)
+	r.installer = installer{phase: installFinishing, busy: true, incoming: &journalImport{j: j}}
+	r.finishInstall(b.now, nil)
 	require.EqualValues(t, 1, r.Status(b.now).Install.Done)
 	require.Zero(t, j.viewed)
 }
@@ -408,7 +408,7 @@ func TestReplica_AHandOverIsTriedUntilSomebodyIsReady(t *testing.T) {
 	b := newBench(t, 2)
 	m := b.elect()
 	b.kill(1 - m)
-	b.pass(b.nodes[m].patience() + 100*time.Millisecond)
+	b.pass(b.nodes[m].handOverTimeout() + 100*time.Millisecond)
 	b.nodes[m].HandOver(b.now, "", "over")
 	b.pass(200 * time.Millisecond)
 	require.NotContains(t, b.answers, "over", "nobody is heard of, yet")
@@ -421,7 +421,7 @@ func TestReplica_AHandOverIsTriedUntilSomebodyIsReady(t *testing.T) {
 	b.until("refused", func() bool { return b.answers["wrong"].Err != nil && b.answers["follower"].Err != nil })
 }
 
-func TestReplica_HandsOverToWhomItIsTold(t *testing.T) {
+func TestReplica_HandsOverToTheNamedNode(t *testing.T) {
 	b := newBench(t, 3)
 	for _, to := range []int{0, 1, 2, 0} {
 		m := b.elect()
@@ -440,7 +440,7 @@ func TestReplica_DropMasterStepsDownThoughNobodyTakesOver(t *testing.T) {
 	b := newBench(t, 2)
 	m := b.elect()
 	b.kill(1 - m)
-	b.pass(b.nodes[m].patience() + 100*time.Millisecond)
+	b.pass(b.nodes[m].handOverTimeout() + 100*time.Millisecond)
 	b.nodes[m].HandOver(b.now, "", "over")
 	b.nodes[m].DropMaster(b.now, "drop")
 	b.until("both ended", func() bool { return len(b.answers) == 2 })
@@ -449,7 +449,7 @@ func TestReplica_DropMasterStepsDownThoughNobodyTakesOver(t *testing.T) {
 	require.False(t, b.nodes[m].Reads().Leased(func() core.Instant { return b.now }))
 }
 
-func TestReplica_WhatFindsNoRoomHearsThatTheMasterSteppedDown(t *testing.T) {
+func TestReplica_QueuedUpdatesFailWhenTheMasterStepsDown(t *testing.T) {
 	b := newBench(t, 2, func(b *bench) { b.configure = func(_ int, c *Config) { c.Core.Seats[1].Witness = true } })
 	m := b.elect()
 	b.hold[1-m] = true
@@ -525,7 +525,7 @@ func TestReplica_ACheckpointThatUpdatesWaitForMakesNoPauses(t *testing.T) {
 }
 
 // A snapshot for a few entries would cost the peer its whole state.
-func TestReplica_APeerGetsWhatWasMovedWhileItWasRead(t *testing.T) {
+func TestReplica_AFeedIsRetriedWhenItsEntriesMovedDuringTheRead(t *testing.T) {
 	b := newBench(t, 3, small(1000))
 	m := b.elect()
 	b.write(m, 0, 30)
@@ -538,15 +538,15 @@ func TestReplica_APeerGetsWhatWasMovedWhileItWasRead(t *testing.T) {
 	require.NoError(t, r.log.FinishInstall(install))
 	b.until("the old segments are gone", func() bool { return b.status(m).Log.Segments < before })
 	read.Run()
-	r.feeder.out++
+	r.feeder.runningReads++
 	r.finishFeed(b.now, feed, read)
-	require.Empty(t, r.out.Send, "no offer")
-	require.Len(t, r.out.Jobs, 1, "it is read again")
-	r.out.Jobs[0].run()
-	r.out.Jobs[0].finish(b.now)
-	require.Len(t, r.out.Send, 1)
-	require.IsType(t, &core.Entries{}, r.out.Send[0].Msg)
-	require.Equal(t, feed.From, r.out.Send[0].Msg.(*core.Entries).Entries[0].Instance)
+	require.Empty(t, r.output.Send, "no offer")
+	require.Len(t, r.output.Jobs, 1, "it is read again")
+	r.output.Jobs[0].run()
+	r.output.Jobs[0].finish(b.now)
+	require.Len(t, r.output.Send, 1)
+	require.IsType(t, &core.Entries{}, r.output.Send[0].Msg)
+	require.Equal(t, feed.From, r.output.Send[0].Msg.(*core.Entries).Entries[0].Instance)
 }
 
 // Changes wait for a checkpoint since they were made, whoever leads when their time has come.
@@ -555,8 +555,8 @@ func TestReplica_AFollowerRemembersHowLongChangesHaveWaited(t *testing.T) {
 	m := b.elect()
 	b.write(m, 0, 1)
 	r := b.nodes[(m+1)%3]
-	b.until("a change", func() bool { return r.ckpt.dirty != core.Never })
-	since := r.ckpt.dirty
-	r.freezeDue(since.Add(DefaultCheckpointPeriod))
-	require.Equal(t, since, r.ckpt.dirty)
+	b.until("a change", func() bool { return r.checkpointer.dirtySince != core.Never })
+	since := r.checkpointer.dirtySince
+	r.proposeFreeze(since.Add(DefaultCheckpointPeriod))
+	require.Equal(t, since, r.checkpointer.dirtySince)
 }

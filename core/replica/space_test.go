@@ -57,7 +57,7 @@ func TestReplica_ADiskFullOfLogIsFreedAfterARestart(t *testing.T) {
 }
 
 // Room for the log is no reason to keep an operator's stop waiting for checkpoints.
-func TestReplica_AStopDoesNotWaitForRoom(t *testing.T) {
+func TestReplica_AStopDoesNotWaitForCheckpointsThatFreeSpace(t *testing.T) {
 	b := newBench(t, 1, narrow)
 	m := b.elect()
 	require.NoError(t, b.fillLog(m, 5))
@@ -67,7 +67,7 @@ func TestReplica_AStopDoesNotWaitForRoom(t *testing.T) {
 		b.turn()
 		b.runHeld(m, JobUpkeep)
 	}
-	require.NotEmpty(t, b.nodes[m].admin.checkpoints, "room is looked for")
+	require.NotEmpty(t, b.nodes[m].orders.checkpoints, "room is looked for")
 	b.nodes[m].Stop(b.now, "stop")
-	require.Empty(t, b.nodes[m].admin.checkpoints)
+	require.Empty(t, b.nodes[m].orders.checkpoints)
 }
