@@ -67,7 +67,7 @@ var (
 	// read any more.
 	ErrIO = errors.New("disk: input/output error")
 	// ErrCrashed is given by a simulated disk once its node has crashed: the
-	// process no longer exists, so whoever sees it just returns.
+	// process no longer exists, so a caller that sees it just returns.
 	ErrCrashed = errors.New("disk: node has crashed")
 	// ErrPath refuses a path that isn't clean and relative, or that leaves the root.
 	ErrPath = errors.New("disk: path is not clean, or leaves the disk's root")

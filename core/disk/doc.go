@@ -15,6 +15,12 @@
 //   - After a Sync that failed nothing is known about what it covered. It is
 //     never retried: the caller stops, and a fresh open copies what it reads
 //     back into a new file before it trusts it.
+// # Where to read on
+//
+// disk.go has both interfaces and their errors.
+//
+//	WriteAt ────────────────> page cache ──File.Sync──> durable bytes
+//	Create, Rename, Remove ─> page cache ──SyncDir────> durable names
 //
 // Package simdisk is a Disk in memory that fails as real ones do; package disktest holds every
 // Disk to the same promises; realnet/osdisk is the Disk on real files.

@@ -17,11 +17,10 @@ import (
 //	               \_ of the   \_ of version and messages
 //	                  length
 //
-// length counts what follows the header. It is checked by itself, before anybody
-// waits for so many bytes: with a wrong one a reader would swallow the frames of
-// hours, and its peer would miss them without knowing. The messages of a frame are
-// envelopes in core's encoding; a host's handshake has a version and a message of
-// its own.
+// length counts the bytes behind the header. It has a checksum of its own, which the reader
+// checks before it waits for the body. With a damaged length it could swallow hours of frames
+// without either node noticing. The messages of a frame are envelopes in core's encoding; a
+// host's handshake has a version and a message of its own.
 //
 // The version of frames with envelopes is that of the envelopes: core.Version, or the
 // lower one that both ends have agreed on.
@@ -43,7 +42,7 @@ var (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Begin appends an empty frame; End completes the one that begins at start.
+// Begin appends an empty frame, whose header End fills in.
 func Begin(dst []byte, version byte) []byte {
 	return append(append(dst, make([]byte, HeaderSize)...), version)
 }

@@ -22,10 +22,11 @@ func NewReader(src io.Reader, limit int) *Reader {
 	return &Reader{src: src, limit: limit, buf: make([]byte, readSize)}
 }
 
-// Reset makes the reader one of another stream; what it had read is gone.
+// Reset switches to another stream and discards the buffered bytes.
 func (f *Reader) Reset(src io.Reader) { f.src, f.r, f.w = src, 0, 0 }
 
-// Buffered reports whether a whole frame, or one that is wrong, is there already.
+// Buffered reports whether Next can return without reading: a whole frame, or an invalid header,
+// is buffered.
 func (f *Reader) Buffered() bool {
 	if f.w-f.r < HeaderSize {
 		return false
@@ -35,7 +36,7 @@ func (f *Reader) Buffered() bool {
 }
 
 // Addressee waits for the beginning of the next frame, and returns how many bytes follow its
-// header and the incarnation to which its first message is addressed. It takes nothing.
+// header and the incarnation to which its first message is addressed. The frame stays unread.
 func (f *Reader) Addressee() (size int, to core.Incarnation, err error) {
 	if err := f.await(HeaderSize); err != nil {
 		return 0, to, err
@@ -54,9 +55,9 @@ func (f *Reader) Addressee() (size int, to core.Incarnation, err error) {
 	return size, to, nil
 }
 
-// PassOver takes the next frame and forgets it, in no more memory than the reader has. Behind
-// each piece of so many bytes it asks whether to go on.
-func (f *Reader) PassOver(piece int, goOn func() bool) error {
+// PassOver discards the next frame without allocating memory for it. After every interval bytes
+// it calls proceed, and fails if that returns false.
+func (f *Reader) PassOver(interval int, proceed func() bool) error {
 	if err := f.await(HeaderSize); err != nil {
 		return err
 	}
@@ -71,8 +72,8 @@ func (f *Reader) PassOver(piece int, goOn func() bool) error {
 		if left -= n; left == 0 {
 			return nil
 		}
-		if passed += n; passed >= piece {
-			if passed = 0; !goOn() {
+		if passed += n; passed >= interval {
+			if passed = 0; !proceed() {
 				return io.ErrUnexpectedEOF
 			}
 		}
@@ -82,7 +83,7 @@ func (f *Reader) PassOver(piece int, goOn func() bool) error {
 	}
 }
 
-// await reads until n bytes wait.
+// await reads until n bytes are buffered.
 func (f *Reader) await(n int) error {
 	for f.w-f.r < n {
 		if err := f.fill(); err != nil {
@@ -133,7 +134,7 @@ func (f *Reader) body(n int) ([]byte, error) {
 	}
 }
 
-// fill reads more bytes behind those that wait.
+// fill reads more bytes behind the buffered ones.
 func (f *Reader) fill() error {
 	copy(f.buf, f.buf[f.r:f.w])
 	f.w -= f.r

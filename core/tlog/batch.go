@@ -48,11 +48,11 @@ import (
 //	130  promises are forgotten (core.RecordForgotten); the round of its ballot is the
 //	     highest member id that is void
 //	131  everything above instance is held again (core.RecordHealed); the round of its
-//	     ballot is the sum of the damage that was known then (damage.go, marked)
+//	     ballot is the sum of the damage that was known then (see addDamage)
 //	132  a batch was here, which may have held anything above instance
 //
-// A batch without records that changes nothing is a seal: it shows that the one
-// before was synced.
+// A batch without records that changes nothing is a sync marker: it proves that the batch before
+// it was synced.
 const (
 	batchMagic     = "BTCH"
 	batchFixed     = 78
@@ -63,37 +63,38 @@ const (
 
 // The kinds of records beside core's.
 const (
-	recordUnknown  core.RecordKind = 128
-	recordLost     core.RecordKind = 129
-	recordVanished core.RecordKind = 132
+	recordUnknown    core.RecordKind = 128
+	recordLegacyLost core.RecordKind = 129
+	recordLostBatch  core.RecordKind = 132
 )
 
 // isNotice reports whether a record of this kind tells of damage, or of its end.
 func isNotice(kind core.RecordKind) bool { return kind >= recordUnknown }
 
-// tellsDamage reports whether a notice of damage is among the records.
-func tellsDamage(table []tableEntry) bool {
+// hasDamageNotice reports whether a notice of damage is among the records.
+func hasDamageNotice(table []tableEntry) bool {
 	return slices.ContainsFunc(table, func(e tableEntry) bool {
-		return e.kind == recordUnknown || e.kind == recordLost || e.kind == recordVanished
+		return e.kind == recordUnknown || e.kind == recordLegacyLost || e.kind == recordLostBatch
 	})
 }
 
-// written returns the kind and the ballot as they stand in the file.
-func (e *tableEntry) written() (core.RecordKind, core.Ballot) {
-	if e.kind <= recordLost {
+// storedForm returns the kind and the ballot as the file has them: all kinds from 129 on are
+// stored as 129, which older builds can read.
+func (e *tableEntry) storedForm() (core.RecordKind, core.Ballot) {
+	if e.kind <= recordLegacyLost {
 		return e.kind, e.ballot
 	}
 	round := e.ballot.Round
 	if e.kind == core.RecordForgotten {
 		round = uint64(e.ballot.Member)
 	}
-	return recordLost, core.Ballot{Round: round, Member: core.MemberID(e.kind - recordLost)}
+	return recordLegacyLost, core.Ballot{Round: round, Member: core.MemberID(e.kind - recordLegacyLost)}
 }
 
-// read turns what stands in the file into the kind that is meant.
-func (e *tableEntry) read() {
-	if e.kind == recordLost && e.ballot.Member <= core.MemberID(recordVanished-recordLost) {
-		e.kind, e.ballot.Member = recordLost+core.RecordKind(e.ballot.Member), 0
+// fromStoredForm is the inverse of storedForm.
+func (e *tableEntry) fromStoredForm() {
+	if e.kind == recordLegacyLost && e.ballot.Member <= core.MemberID(recordLostBatch-recordLegacyLost) {
+		e.kind, e.ballot.Member = recordLegacyLost+core.RecordKind(e.ballot.Member), 0
 	}
 	if e.kind == core.RecordForgotten {
 		e.ballot = core.Ballot{Member: core.MemberID(e.ballot.Round)}
@@ -115,46 +116,46 @@ type tableEntry struct {
 // batchHeader is the header of one batch. crc and size are known once it was
 // encoded or decoded.
 type batchHeader struct {
-	segment uint64
-	offset  int64
-	number  uint64
-	chain   uint32
-	state   core.HardState
-	bodies  int64
-	table   []tableEntry
-	before  []tableEntry
+	segment   uint64
+	offset    int64
+	number    uint64
+	prevCRC   uint32
+	state     core.HardState
+	bodyBytes int64
+	table     []tableEntry
+	prevTable []tableEntry
 
 	crc    uint32
 	length int64 // of the header
 }
 
 // size returns the bytes that the batch takes in the file.
-func (h *batchHeader) size() int64 { return padded(h.length + h.bodies) }
+func (h *batchHeader) size() int64 { return padded(h.length + h.bodyBytes) }
 
-// most returns how many bytes the batch takes at most, before the header is encoded.
-func (h *batchHeader) most() int64 {
-	return padded(batchFixed + int64(len(h.table)+len(h.before))*tableEntryLen + h.bodies)
+// maxSize returns how many bytes the batch takes at most, before the header is encoded.
+func (h *batchHeader) maxSize() int64 {
+	return padded(batchFixed + int64(len(h.table)+len(h.prevTable))*tableEntryLen + h.bodyBytes)
 }
 
 // encode appends the header; the caller appends bodies and padding.
 func (h *batchHeader) encode(dst []byte, salt uint64) []byte {
-	if len(h.table) > maxRecords || len(h.before) > maxRecords {
-		assertf("a batch of %d records behind one of %d", len(h.table), len(h.before))
+	if len(h.table) > maxRecords || len(h.prevTable) > maxRecords {
+		assertf("a batch of %d records behind one of %d", len(h.table), len(h.prevTable))
 	}
 	start := len(dst)
-	h.length = int64(batchFixed + (len(h.table)+len(h.before))*tableEntryLen)
+	h.length = int64(batchFixed + (len(h.table)+len(h.prevTable))*tableEntryLen)
 	dst = append(dst, batchMagic...)
 	dst = le.AppendUint32(dst, 0)
 	dst = le.AppendUint32(dst, uint32(h.length))
 	dst = le.AppendUint64(dst, h.segment)
 	dst = le.AppendUint64(dst, uint64(h.offset))
 	dst = le.AppendUint64(dst, h.number)
-	dst = le.AppendUint32(dst, h.chain)
+	dst = le.AppendUint32(dst, h.prevCRC)
 	dst = appendHardState(dst, h.state)
-	dst = le.AppendUint64(dst, uint64(h.bodies))
-	dst = append(dst, byte(len(h.table)), byte(len(h.before)))
+	dst = le.AppendUint64(dst, uint64(h.bodyBytes))
+	dst = append(dst, byte(len(h.table)), byte(len(h.prevTable)))
 	dst = appendTable(dst, h.table)
-	dst = appendTable(dst, h.before)
+	dst = appendTable(dst, h.prevTable)
 	h.crc = crcOf(salted(salt), dst[start+8:])
 	le.PutUint32(dst[start+4:], h.crc)
 	return dst
@@ -163,7 +164,7 @@ func (h *batchHeader) encode(dst []byte, salt uint64) []byte {
 func appendTable(dst []byte, table []tableEntry) []byte {
 	for i := range table {
 		e := &table[i]
-		kind, ballot := e.written()
+		kind, ballot := e.storedForm()
 		dst = append(dst, byte(kind))
 		dst = le.AppendUint64(dst, uint64(e.instance))
 		dst = appendBallot(dst, ballot)
@@ -188,8 +189,8 @@ func decodeBatchHeader(b []byte, salt, segment uint64, offset int64) (*batchHead
 		return nil, fmt.Errorf("%w: checksum", errBatch)
 	}
 	f.b = b[12:length]
-	h := &batchHeader{segment: f.u64(), offset: int64(f.u64()), number: f.u64(), chain: f.u32(),
-		state: f.hardState(), bodies: int64(f.u64()), crc: crc, length: length}
+	h := &batchHeader{segment: f.u64(), offset: int64(f.u64()), number: f.u64(), prevCRC: f.u32(),
+		state: f.hardState(), bodyBytes: int64(f.u64()), crc: crc, length: length}
 	n, m := int(f.u8()), int(f.u8())
 	if n > maxRecords || m > maxRecords || length != int64(batchFixed+(n+m)*tableEntryLen) {
 		return nil, fmt.Errorf("%w: %d and %d records in %d bytes", errBatch, n, m, length)
@@ -197,7 +198,7 @@ func decodeBatchHeader(b []byte, salt, segment uint64, offset int64) (*batchHead
 	if h.segment != segment || h.offset != offset {
 		return nil, fmt.Errorf("%w: it belongs at offset %d of segment %d", errBatch, h.offset, h.segment)
 	}
-	h.table, h.before = f.table(n), f.table(m)
+	h.table, h.prevTable = f.table(n), f.table(m)
 	return h, h.check()
 }
 
@@ -211,12 +212,12 @@ func (f *fields) table(n int) []tableEntry {
 	for i := range t {
 		t[i] = tableEntry{kind: core.RecordKind(f.u8()), instance: core.Instance(f.u64()),
 			ballot: f.ballot(), length: f.u32(), crc: f.u32()}
-		t[i].read()
+		t[i].fromStoredForm()
 	}
 	return t
 }
 
-// check says what we could not have written.
+// check refuses a header that this software could not have written.
 func (h *batchHeader) check() error {
 	if !saneState(h.state) || h.number == 0 || h.number > maxNumber {
 		return fmt.Errorf("%w: number %d, commit index %d, longest lease %d", errBatch, h.number, h.state.Commit, h.state.LongestLease)
@@ -225,13 +226,13 @@ func (h *batchHeader) check() error {
 	for _, e := range h.table {
 		sum += int64(e.length)
 	}
-	if sum != h.bodies {
-		return fmt.Errorf("%w: bodies of %d bytes, their lengths say %d", errBatch, h.bodies, sum)
+	if sum != h.bodyBytes {
+		return fmt.Errorf("%w: bodies of %d bytes, their lengths say %d", errBatch, h.bodyBytes, sum)
 	}
 	if err := checkTable(h.table); err != nil {
 		return err
 	}
-	return checkTable(h.before)
+	return checkTable(h.prevTable)
 }
 
 func checkTable(table []tableEntry) error {
@@ -256,7 +257,7 @@ func (e *tableEntry) check() error {
 		ok = e.length <= core.MaxSettingBytes
 	case recordUnknown:
 		ok = e.instance > 0 && e.instance <= maxInstance && e.length == 0
-	case recordLost, recordVanished, core.RecordForgotten, core.RecordHealed:
+	case recordLegacyLost, recordLostBatch, core.RecordForgotten, core.RecordHealed:
 		ok = e.instance <= maxInstance && e.length == 0
 	default:
 		ok = false

@@ -9,11 +9,10 @@ type cache struct {
 	slots []slot
 	head  int
 	bytes int64
-	// evicted is the highest ballot that was ever dropped; all that was dropped
-	// stood below below. A lower ballot that comes for an instance there, and that
-	// isn't in the cache, may be lower than what the disk has.
-	evicted core.Ballot
-	below   core.Instance
+	// evictedBallot is the highest ballot ever evicted, and all evicted instances are lower than
+	// evictedBelow. If a lower ballot arrives for such an instance, the disk may have a higher one.
+	evictedBallot core.Ballot
+	evictedBelow  core.Instance
 }
 
 // slot holds one entry; a slot without an entry (Instance 0) is a gap.
@@ -32,7 +31,7 @@ func (c *cache) len() int { return len(c.slots) - c.head }
 
 // add puts an entry in, unless a higher ballot is there.
 func (c *cache) add(e core.Entry, pos core.Position) {
-	if c.unsure(e) {
+	if c.rejects(e) {
 		return // NextRead finds it among what waits, and then on disk
 	}
 	switch {
@@ -55,13 +54,13 @@ func (c *cache) add(e core.Entry, pos core.Position) {
 	*s = slot{e, pos}
 }
 
-// unsure reports whether e must stay out: it is too far below, or what left the
-// cache may be higher.
-func (c *cache) unsure(e core.Entry) bool {
+// rejects reports whether e must stay out of the cache: it is too far below base, or an evicted
+// entry of its instance may have a higher ballot.
+func (c *cache) rejects(e core.Entry) bool {
 	if _, ok := c.get(e.Instance); ok {
 		return false
 	}
-	return e.Instance < c.base && c.base-e.Instance > maxGap || e.Instance < c.below && e.Ballot.Less(c.evicted)
+	return e.Instance < c.base && c.base-e.Instance > maxGap || e.Instance < c.evictedBelow && e.Ballot.Less(c.evictedBallot)
 }
 
 // get returns the entry of an instance, if it is in the cache.
@@ -83,21 +82,21 @@ func (s slot) cost() int64 {
 
 func (c *cache) reset(base core.Instance) {
 	for _, s := range c.slots[c.head:] {
-		c.drop(s)
+		c.evict(s)
 	}
 	clear(c.slots)
 	c.slots, c.head, c.base, c.bytes = c.slots[:0], 0, base, 0
 }
 
-func (c *cache) drop(s slot) {
-	if c.evicted.Less(s.Ballot) {
-		c.evicted = s.Ballot
+func (c *cache) evict(s slot) {
+	if c.evictedBallot.Less(s.Ballot) {
+		c.evictedBallot = s.Ballot
 	}
-	c.below = max(c.below, s.Instance+1)
+	c.evictedBelow = max(c.evictedBelow, s.Instance+1)
 	c.bytes -= s.cost()
 }
 
-// push appends a slot; room at the front is used again once it is half of all.
+// push appends a slot; space at the front is used again once it is half of all.
 func (c *cache) push(s slot) {
 	if len(c.slots) == cap(c.slots) && c.head > len(c.slots)/2 {
 		n := copy(c.slots, c.slots[c.head:])
@@ -110,15 +109,15 @@ func (c *cache) push(s slot) {
 // trim drops the oldest entries beyond limit, but none that isn't durable yet.
 func (c *cache) trim(limit int64, durable core.Position) {
 	for c.len() > 1 && (c.bytes > limit || c.slots[c.head].Instance == 0) && c.slots[c.head].pos <= durable {
-		c.drop(c.slots[c.head])
+		c.evict(c.slots[c.head])
 		c.slots[c.head] = slot{}
 		c.head++
 		c.base++
 	}
 }
 
-// run returns consecutive entries; see Log.Cached.
-func (c *cache) run(from, through core.Instance, maxBytes int) []core.Entry {
+// entries returns consecutive entries; see Log.Cached.
+func (c *cache) entries(from, through core.Instance, maxBytes int) []core.Entry {
 	if from < c.base || from >= c.base+core.Instance(c.len()) {
 		return nil
 	}
@@ -136,10 +135,10 @@ func (c *cache) run(from, through core.Instance, maxBytes int) []core.Entry {
 	return run
 }
 
-// dropBelow drops what became void: what comes again for it is void too.
+// dropBelow evicts the entries that became void.
 func (c *cache) dropBelow(base core.Instance) {
 	for c.len() > 0 && c.base < base {
-		c.drop(c.slots[c.head])
+		c.evict(c.slots[c.head])
 		c.slots[c.head] = slot{}
 		c.head++
 		c.base++

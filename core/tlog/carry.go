@@ -6,34 +6,33 @@ import "github.com/openvstorage/arakoon-go/core"
 // anew, at most.
 const carryBytes = 1 << 20
 
-// carrier writes what a segment holds into the one that replaces it. It is a
-// visitor, after account has been through all segments. Small batches become
-// large ones, so an idle node's log shrinks with a restart. Notices of damage
-// stay where the damage was.
+// carrier is a visitor that copies ("carries") the records of the newest segment into the
+// segment that replaces it, after recovery has visited all segments. It merges small batches, so
+// an idle node's log shrinks with a restart. A notice takes the place of each damaged record.
 type carrier struct {
 	w      *writer
 	index  *index
 	damage *damage
 	state  core.HardState // of the whole log: what each batch promises
 
-	recs   []core.Record
-	bytes  int
-	commit core.Instance // of the last source batch in recs
-	lost   place         // behind the last notice of a batch that is gone
-	from   uint64        // sum of the damage in the source, and
-	seen   uint64        // as it is written: see marked
+	recs         []core.Record
+	bytes        int
+	commit       core.Instance // of the last source batch in recs
+	trustedFrom  address       // behind the last notice of a lost batch
+	oldDamageSum uint64        // of the log as it is read; see addDamage
+	newDamageSum uint64        // of the log as it is written, whose batches have other numbers
 }
 
-// kept implements visitor.
-func (c *carrier) kept(s *scanner, f found, bad []int, _ bool) error {
-	if len(c.recs)+len(f.head.table) > maxRecords || int64(c.bytes)+f.head.bodies > c.w.opts.piece(carryBytes) {
+// onBatch implements visitor.
+func (c *carrier) onBatch(s *scanner, f region, bad []int, _ bool) error {
+	if len(c.recs)+len(f.head.table) > maxRecords || int64(c.bytes)+f.head.bodyBytes > c.w.opts.stepBytes(carryBytes) {
 		if err := c.flush(); err != nil {
 			return err
 		}
 	}
 	damaged := len(bad) > 0
-	if damaged || tellsDamage(f.head.table) {
-		c.from = marked(c.from, f.head.number)
+	if damaged || hasDamageNotice(f.head.table) {
+		c.oldDamageSum = addDamage(c.oldDamageSum, f.head.number)
 	}
 	for i, e := range f.head.table {
 		isBad := len(bad) > 0 && bad[0] == i
@@ -42,12 +41,12 @@ func (c *carrier) kept(s *scanner, f found, bad []int, _ bool) error {
 		}
 		if isBad || isNotice(e.kind) {
 			if e.kind == core.RecordHealed {
-				if e.ballot.Round != c.from {
+				if e.ballot.Round != c.oldDamageSum {
 					continue // there is newer damage
 				}
-				c.damage.moved(s.segment, c.lost)
+				c.damage.relocateHoles(s.segment, c.trustedFrom)
 			}
-			if err := c.notice(e); err != nil {
+			if err := c.writeNotice(e); err != nil {
 				return err
 			}
 			continue
@@ -68,47 +67,47 @@ func (c *carrier) kept(s *scanner, f found, bad []int, _ bool) error {
 	return nil
 }
 
-// notice writes down that a record is gone, unless something behind it made it
-// unimportant, or repeats a notice.
-func (c *carrier) notice(e tableEntry) error {
+// writeNotice repeats a notice, or writes one for a damaged record unless a later entry has
+// replaced that record.
+func (c *carrier) writeNotice(e tableEntry) error {
 	r := core.Record{Kind: e.kind, Instance: e.instance}
 	switch e.kind {
 	case core.RecordAccepted, recordUnknown:
-		g, ok := c.damage.unknown[e.instance]
-		if !ok || e.instance < c.w.base || g.ballot.Less(e.ballot) {
+		u, ok := c.damage.unknown[e.instance]
+		if !ok || e.instance < c.w.base || u.ballot.Less(e.ballot) {
 			return nil
 		}
 		r = core.Record{Kind: recordUnknown, Instance: e.instance, Ballot: e.ballot}
 	case core.RecordHealed:
-		r.Ballot.Round = c.seen
+		r.Ballot.Round = c.newDamageSum
 	case core.RecordForgotten:
 		r.Ballot = e.ballot
-	case recordLost, recordVanished:
+	case recordLegacyLost, recordLostBatch:
 	default:
 		return nil
 	}
 	if err := c.flush(); err != nil {
 		return err
 	}
-	if _, err := c.w.put([]core.Record{r}, c.header()); err != nil {
+	if _, err := c.w.writeBatch([]core.Record{r}, c.batchState()); err != nil {
 		return err
 	}
-	if tellsDamage(c.w.table) {
-		c.seen = marked(c.seen, c.w.number-1)
+	if hasDamageNotice(c.w.table) {
+		c.newDamageSum = addDamage(c.newDamageSum, c.w.nextNumber-1)
 	}
-	switch at := (place{c.w.head.number, c.w.end}); r.Kind {
-	case recordLost:
-		c.lost, c.damage.after, c.damage.forgottenAt = at, at, at
-	case recordVanished:
-		c.lost, c.damage.after = at, at
+	switch addr := (address{c.w.head.number, c.w.end}); r.Kind {
+	case recordLegacyLost:
+		c.trustedFrom, c.damage.trustedFrom, c.damage.forgottenAt = addr, addr, addr
+	case recordLostBatch:
+		c.trustedFrom, c.damage.trustedFrom = addr, addr
 	case core.RecordForgotten:
-		c.damage.forgottenAt = at
-	default: // stands for no place
+		c.damage.forgottenAt = addr
+	default: // its address is not needed
 	}
 	return nil
 }
 
-func (c *carrier) header() core.HardState {
+func (c *carrier) batchState() core.HardState {
 	s := c.state
 	s.Commit = c.commit
 	return s
@@ -119,28 +118,28 @@ func (c *carrier) flush() error {
 	if len(c.recs) == 0 {
 		return nil
 	}
-	p, err := c.w.put(c.recs, c.header())
+	p, err := c.w.writeBatch(c.recs, c.batchState())
 	c.index.add(p)
 	c.recs, c.bytes = c.recs[:0], 0
 	return err
 }
 
-// gone implements visitor.
-func (c *carrier) gone(number uint64, table []tableEntry) error {
-	c.from = marked(c.from, number)
+// onUnreadable implements visitor.
+func (c *carrier) onUnreadable(number uint64, table []tableEntry) error {
+	c.oldDamageSum = addDamage(c.oldDamageSum, number)
 	for _, e := range table {
-		if err := c.notice(e); err != nil {
+		if err := c.writeNotice(e); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// vanished implements visitor.
-func (c *carrier) vanished(number uint64) error {
-	c.from = marked(c.from, number)
-	return c.notice(tableEntry{kind: recordVanished, instance: c.commit})
+// onLost implements visitor.
+func (c *carrier) onLost(number uint64) error {
+	c.oldDamageSum = addDamage(c.oldDamageSum, number)
+	return c.writeNotice(tableEntry{kind: recordLostBatch, instance: c.commit})
 }
 
-// torn implements visitor: what was never acknowledged isn't carried.
-func (c *carrier) torn(uint64, int64) error { return nil }
+// onTorn implements visitor: what was never acknowledged isn't carried.
+func (c *carrier) onTorn(uint64, int64) error { return nil }

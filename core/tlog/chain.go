@@ -9,28 +9,28 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// segmentChain is the segments that make up a log, oldest first: the newest, as
-// ID names it, the one it follows, the one that follows, and so on.
+// segmentChain holds the segments that make up a log, oldest first. ID names the newest, and
+// each header names its predecessor.
 type segmentChain struct {
 	d        disk.Disk
 	dir      string
 	id       *idFile
-	mark     *baseMark // what was removed; nil: nobody says that anything was
-	segments []*openSegment
-	// follower is the header of a segment that follows the newest but doesn't
-	// count yet: a roll was about to end. It shows that the newest was synced.
-	follower *segmentHeader
-	front    []byte // for reading the first pages of one after the other
-	window   window
-	stays    bool   // nothing replaces the newest: it is indexed like the others
-	seen     uint64 // what the walk over the newest found damaged
+	manifest *manifest // nil: BASE is absent or has no intact slot
+	segments []*chainSegment
+	// successor is the header of a segment that follows the newest but that ID doesn't name: a crash
+	// interrupted the roll. It proves that the newest segment was synced.
+	successor   *segmentHeader
+	headerBuf   []byte // shared by all segments
+	window      window
+	readOnly    bool   // nothing will replace the newest segment, so it is indexed too
+	fingerprint uint64 // of the damage that the walk over the newest segment found
 }
 
-// openSegment is one segment that is being read.
-type openSegment struct {
+// chainSegment is one segment that is being read.
+type chainSegment struct {
 	*pager
-	head *headFound
-	src  *openedSource // what the pager reads
+	head *parsedHeader
+	src  *segmentFile // what the pager reads
 }
 
 func (c *segmentChain) close() {
@@ -40,7 +40,7 @@ func (c *segmentChain) close() {
 }
 
 // newest returns the newest segment; nil: there is none yet.
-func (c *segmentChain) newest() *openSegment {
+func (c *segmentChain) newest() *chainSegment {
 	if len(c.segments) == 0 {
 		return nil
 	}
@@ -50,8 +50,8 @@ func (c *segmentChain) newest() *openSegment {
 // oldest returns the number of the segment at which the chain ends, as far as
 // what has been read says so. Older ones were removed, or are about to be.
 func (c *segmentChain) oldest() (number uint64) {
-	if c.mark != nil {
-		number = c.mark.oldest
+	if c.manifest != nil {
+		number = c.manifest.oldest
 	}
 	if len(c.segments) > 0 {
 		number = max(number, c.segments[0].head.oldest)
@@ -62,8 +62,8 @@ func (c *segmentChain) oldest() (number uint64) {
 // base returns the lowest instance that isn't void.
 func (c *segmentChain) base() core.Instance {
 	base := core.Instance(1)
-	if c.mark != nil {
-		base = max(base, c.mark.base)
+	if c.manifest != nil {
+		base = max(base, c.manifest.base)
 	}
 	for _, s := range c.segments { // the newest says the highest
 		base = max(base, s.head.base)
@@ -71,9 +71,9 @@ func (c *segmentChain) base() core.Instance {
 	return base
 }
 
-// gather opens the segments. One that is missing, unreadable or not ours is
+// openAll opens the segments. One that is missing, unreadable or not ours is
 // refused.
-func (c *segmentChain) gather(names []string) error {
+func (c *segmentChain) openAll(names []string) error {
 	for number := c.id.newest; number != 0 && number >= c.oldest(); {
 		s, err := c.open(number)
 		if errors.Is(err, disk.ErrNotExist) {
@@ -90,7 +90,7 @@ func (c *segmentChain) gather(names []string) error {
 	if next := segmentName(c.id.newest + 1); c.id.newest != 0 && slices.Contains(names, next) {
 		if s, err := c.open(c.id.newest + 1); err == nil {
 			if s.head.prev == c.id.newest {
-				c.follower = &s.head.segmentHeader
+				c.successor = &s.head.segmentHeader
 			}
 			closeQuietly(s.f)
 		}
@@ -98,19 +98,19 @@ func (c *segmentChain) gather(names []string) error {
 	return nil
 }
 
-func (c *segmentChain) open(number uint64) (*openSegment, error) {
-	f, err := openSource(c.d, c.dir, number)
+func (c *segmentChain) open(number uint64) (*chainSegment, error) {
+	f, err := openSegmentFile(c.d, c.dir, number)
 	if err != nil {
 		return nil, err
 	}
 	path := join(c.dir, f.name)
 	pg, err := newPager(f, &c.window)
-	var head *headFound
+	var head *parsedHeader
 	if err == nil {
-		head, err = readSegmentHeaderInto(c.front, f)
+		head, err = readSegmentHeaderInto(c.headerBuf, f)
 	}
 	if err == nil {
-		err = c.belongs(head, path, number)
+		err = c.checkIdentity(head, path, number)
 	}
 	switch {
 	case errors.Is(err, errNewerSegment):
@@ -122,12 +122,12 @@ func (c *segmentChain) open(number uint64) (*openSegment, error) {
 		closeQuietly(f)
 		return nil, err
 	}
-	f.rest()
-	return &openSegment{pg, head, f}, nil
+	f.suspend()
+	return &chainSegment{pg, head, f}, nil
 }
 
-// belongs refuses a segment that is not where it was written.
-func (c *segmentChain) belongs(h *headFound, path string, number uint64) error {
+// checkIdentity refuses a segment that is not where it was written.
+func (c *segmentChain) checkIdentity(h *parsedHeader, path string, number uint64) error {
 	if h.incarnation == c.id.incarnation && h.number == number && h.cluster == c.id.cluster && h.node == c.id.node {
 		return nil
 	}
@@ -135,31 +135,30 @@ func (c *segmentChain) belongs(h *headFound, path string, number uint64) error {
 		path, h.number, h.node, h.cluster, h.incarnation, number, c.id.node, c.id.cluster, c.id.incarnation)
 }
 
-// visit shows all segments to an account, and all but the newest to the index.
-// Those that hold nothing above checkpoint, as the header of the one behind says,
-// are not read.
-func (c *segmentChain) visit(a *account, x *index, checkpoint core.Instance) error {
-	a.index = x
+// visit walks over the segments for a recovery, and indexes all but the newest. It skips a
+// segment whose summary shows no notice and no entry above the checkpoint.
+func (c *segmentChain) visit(r *recovery, x *index, checkpoint core.Instance) error {
+	r.index = x
 	for i, s := range c.segments {
-		next := c.follower
+		next := c.successor
 		if i+1 < len(c.segments) {
 			next = &c.segments[i+1].head.segmentHeader
-		} else if !c.stays {
-			a.index = nil
+		} else if !c.readOnly {
+			r.index = nil
 		}
-		a.header(s)
-		if i+1 < len(c.segments) && next.known && !next.holds.notices && next.holds.max <= checkpoint {
-			a.whole(next)
+		r.beginSegment(s)
+		if i+1 < len(c.segments) && next.hasSummary && !next.prevSummary.notices && next.prevSummary.max <= checkpoint {
+			r.skipSegment(next)
 			continue
 		}
-		seen := sight{visitor: a}
-		if err := walk(s.pager, s.head, next, &seen); err != nil {
+		fingerprint := fingerprinter{visitor: r}
+		if err := walk(s.pager, s.head, next, &fingerprint); err != nil {
 			return fmt.Errorf("%s: %w", segmentName(s.head.number), err)
 		}
-		c.seen = seen.sum
-		s.src.rest()
-		if i+1 < len(c.segments) && next.known {
-			a.heldOnce(next.holds)
+		c.fingerprint = fingerprint.sum
+		s.src.suspend()
+		if i+1 < len(c.segments) && next.hasSummary {
+			r.restoreSummary(next.prevSummary)
 		}
 	}
 	return nil
@@ -172,15 +171,15 @@ func (c *segmentChain) visit(a *account, x *index, checkpoint core.Instance) err
 func (c *segmentChain) removeStrays(names []string, newest uint64) (report []string, err error) {
 	for _, name := range names {
 		number, tlx, ok := segmentNumber(name)
-		isKept := func(s *openSegment) bool { return s.head.number == number && s.src.tlx == tlx }
-		part := slices.Contains([]string{compressedTemp, reserveTemp, aheadTemp}, name)
-		if !ok && !part || ok && number == newest && !tlx || slices.ContainsFunc(c.kept(), isKept) {
+		isKept := func(s *chainSegment) bool { return s.head.number == number && s.src.tlx == tlx }
+		temp := slices.Contains([]string{compressedTemp, reserveTemp, aheadTemp}, name)
+		if !ok && !temp || ok && number == newest && !tlx || slices.ContainsFunc(c.kept(), isKept) {
 			continue
 		}
 		path := join(c.dir, name)
-		ours, err := part, error(nil)
-		if !part {
-			ours, err = beginsLikeOurs(c.d, path)
+		ours, err := temp, error(nil)
+		if !temp {
+			ours, err = hasOurMagic(c.d, path)
 		}
 		switch {
 		case err == nil && !ours:
@@ -199,14 +198,14 @@ func (c *segmentChain) removeStrays(names []string, newest uint64) (report []str
 	return report, nil
 }
 
-// onlyMarked reports whether nothing but BASE says that a segment doesn't count. What
-// was read of it may be page cache that no sync will ever reach: the segment stays until
-// a header says the same thing.
-func (c *segmentChain) onlyMarked(name string) bool {
+// removedOnlyByManifest reports whether only BASE says that a segment was removed. BASE may have
+// been read from page cache that no sync will ever reach, so the segment must stay until a
+// header says the same.
+func (c *segmentChain) removedOnlyByManifest(name string) bool {
 	number, _, ok := segmentNumber(name)
 	newest := c.newest()
 	return ok && newest != nil && number >= newest.head.oldest && number < c.oldest()
 }
 
 // kept returns the segments that stay: all but the replaced one.
-func (c *segmentChain) kept() []*openSegment { return c.segments[:max(len(c.segments)-1, 0)] }
+func (c *segmentChain) kept() []*chainSegment { return c.segments[:max(len(c.segments)-1, 0)] }

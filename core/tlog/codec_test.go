@@ -23,7 +23,7 @@ var (
 			LongestLease: time.Duration(rapid.Int64Range(0, 1<<62).Draw(t, "lease"))}
 	})
 	tables = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) tableEntry {
-		e := tableEntry{kind: rapid.SampledFrom([]core.RecordKind{1, 2, 3, 4, recordUnknown, recordLost, recordVanished, core.RecordForgotten, core.RecordHealed}).Draw(t, "kind"),
+		e := tableEntry{kind: rapid.SampledFrom([]core.RecordKind{1, 2, 3, 4, recordUnknown, recordLegacyLost, recordLostBatch, core.RecordForgotten, core.RecordHealed}).Draw(t, "kind"),
 			instance: core.Instance(rapid.Uint64Range(1, uint64(maxInstance)).Draw(t, "instance")),
 			ballot:   ballots.Draw(t, "ballot"), crc: rapid.Uint32().Draw(t, "crc")}
 		switch e.kind {
@@ -50,10 +50,10 @@ var (
 func TestBatchHeaderRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := batchHeader{segment: rapid.Uint64().Draw(t, "segment"), offset: rapid.Int64Range(0, 1<<50).Draw(t, "offset"),
-			number: rapid.Uint64Range(1, maxNumber).Draw(t, "number"), chain: rapid.Uint32().Draw(t, "chain"), state: states.Draw(t, "state"),
-			table: tables.Draw(t, "table"), before: tables.Draw(t, "before")}
+			number: rapid.Uint64Range(1, maxNumber).Draw(t, "number"), prevCRC: rapid.Uint32().Draw(t, "chain"), state: states.Draw(t, "state"),
+			table: tables.Draw(t, "table"), prevTable: tables.Draw(t, "before")}
 		for _, e := range h.table {
-			h.bodies += int64(e.length)
+			h.bodyBytes += int64(e.length)
 		}
 		salt := rapid.Uint64().Draw(t, "salt")
 		b := h.encode(nil, salt)
@@ -86,20 +86,20 @@ func errOf(_ *batchHeader, err error) error { return err }
 func TestSegmentHeaderRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		u64 := func(label string, below uint64) uint64 { return rapid.Uint64Range(0, below).Draw(t, label) }
-		h := segmentHeader{number: 1 + u64("number", 1<<40), salt: u64("salt", 1<<63), first: 1 + u64("first", 1<<40),
+		h := segmentHeader{number: 1 + u64("number", 1<<40), salt: u64("salt", 1<<63), firstBatch: 1 + u64("first", 1<<40),
 			prevLast: u64("prevLast", 1<<40), base: 1, state: states.Draw(t, "state"),
-			adopted: core.SeatSet(rapid.Uint64().Draw(t, "adopted")), chain: rapid.Uint32().Draw(t, "chain"),
+			adopted: core.SeatSet(rapid.Uint64().Draw(t, "adopted")), prevCRC: rapid.Uint32().Draw(t, "chain"),
 			genesis: rapid.SliceOfN(rapid.Byte(), 1, 9000).Draw(t, "genesis"), cluster: anyNames.Draw(t, "cluster"),
-			node: anyNames.Draw(t, "node"), before: tables.Draw(t, "before"),
-			known: true, setting: rapid.SliceOfN(rapid.Byte(), 1, core.MaxSettingBytes).Draw(t, "setting")}
+			node: anyNames.Draw(t, "node"), prevTable: tables.Draw(t, "before"),
+			hasSummary: true, setting: rapid.SliceOfN(rapid.Byte(), 1, core.MaxSettingBytes).Draw(t, "setting")}
 		if rapid.Bool().Draw(t, "forgotten") {
 			h.forgotten = forgotten{true, core.MemberID(u64("id", 1<<32-1)), core.Instance(u64("above", 1<<40))}
 		}
 		h.oldest = u64("oldest", h.number)
-		h.holds = content{min: core.Instance(u64("min", 9)), entries: u64("entries", 1<<60), notices: rapid.Bool().Draw(t, "notices")}
-		h.holds.max = h.holds.min + core.Instance(u64("more", 1<<40))
+		h.prevSummary = summary{min: core.Instance(u64("min", 9)), entries: u64("entries", 1<<60), notices: rapid.Bool().Draw(t, "notices")}
+		h.prevSummary.max = h.prevSummary.min + core.Instance(u64("more", 1<<40))
 		h.prev, h.replaced = u64("prev", h.number-1), u64("replaced", h.number-1)
-		h.carried = h.first - 1 + u64("carried", 9)
+		h.lastCarried = h.firstBatch - 1 + u64("carried", 9)
 		copy(h.incarnation[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "incarnation"))
 		b := h.encode()
 		broken := rapid.IntRange(0, 2).Draw(t, "broken copy")
@@ -113,7 +113,7 @@ func TestSegmentHeaderRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if fmt.Sprint(got.segmentHeader) != fmt.Sprint(h) || got.batches != int64(len(b)) || (len(got.damage) > 0) != (broken > 0) {
+		if fmt.Sprint(got.segmentHeader) != fmt.Sprint(h) || got.batchesOffset != int64(len(b)) || (len(got.damage) > 0) != (broken > 0) {
 			t.Fatalf("got %+v\nwant %+v", got, h)
 		}
 	})
@@ -125,7 +125,7 @@ func TestIDRoundTrip(t *testing.T) {
 		copy(id.incarnation[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "incarnation"))
 		id.incarnation[3] |= 1
 		if rapid.Bool().Draw(t, "more") {
-			id.needs, id.since = core.Version, core.Instance(rapid.Uint64Range(0, uint64(maxInstance)).Draw(t, "since"))
+			id.minVersion, id.minVersionSince = core.Version, core.Instance(rapid.Uint64Range(0, uint64(maxInstance)).Draw(t, "since"))
 		}
 		d := simdisk.NewMem(0)
 		if err := writeID(d, ".", &id); err != nil {
@@ -168,8 +168,8 @@ func TestCacheAgainstAModel(t *testing.T) {
 				t.Fatalf("%d bytes kept", c.bytes)
 			}
 			for i := core.Instance(1); i < next; i++ {
-				run := c.run(i, next, 500)
-				if run == nil && appendedAt[i] > durable && !model[i].Ballot.Less(c.evicted) {
+				run := c.entries(i, next, 500)
+				if run == nil && appendedAt[i] > durable && !model[i].Ballot.Less(c.evictedBallot) {
 					t.Fatalf("instance %d isn't durable and not in memory", i)
 				}
 				bytes := 0
@@ -249,5 +249,5 @@ func TestCacheGivesNoMoreThanAMessageHolds(t *testing.T) {
 	for i := core.Instance(1); i <= core.MaxEntries+9; i++ {
 		c.add(core.Entry{Instance: i, Ballot: core.Ballot{Round: 1}, Value: []byte("v")}, core.Position(i))
 	}
-	require.Len(t, c.run(1, core.MaxEntries+9, 1<<20), core.MaxEntries)
+	require.Len(t, c.entries(1, core.MaxEntries+9, 1<<20), core.MaxEntries)
 }

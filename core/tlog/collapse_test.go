@@ -40,7 +40,7 @@ func TestRotInBaseCostsNothing(t *testing.T) {
 	l := filled(t, d, plain(), 14)
 	require.Equal(t, []string{"remove 1", "remove 2"}, lookAfter(t, l, 7, Retention{}))
 	require.NoError(t, l.Close())
-	for off := int64(0); off < baseFile; off += 13 {
+	for off := int64(0); off < baseFileBytes; off += 13 {
 		c := d.Clone()
 		require.NoError(t, c.Flip("log/BASE", off, 1<<(off%8)))
 		_, opened := mustOpen(t, c, plain())

@@ -17,14 +17,14 @@ const compressedTemp = "compress.tmp"
 // the log's own sync never waits behind more.
 const (
 	sliceBytes  = 2 << 20
-	sliceFrames = sliceBytes / frameBytes
+	sliceBlocks = sliceBytes / blockBytes
 )
 
 // compression is a segment that is being compressed, a slice at a time.
 type compression struct {
 	compressedHead
-	begin int64 // of the segment's first batch
-	at    int64 // of the next frame, in the new file
+	batchesOffset int64 // of the segment's first batch
+	writeOffset   int64 // of the next block, in the new file
 }
 
 // run compresses a slice; done when the compressed segment is in place.
@@ -34,12 +34,12 @@ func (c *compression) run(d disk.Disk, dir string) (done bool, err error) {
 		return false, err
 	}
 	defer closeQuietly(src)
-	f, err := c.target(d, dir, src)
+	f, err := c.openTarget(d, dir, src)
 	if err != nil {
 		return false, err
 	}
 	done = false
-	if err = c.slice(src, f); err == nil && int64(len(c.frames)) == c.count(int64(len(c.own))) {
+	if err = c.compressSlice(src, f); err == nil && int64(len(c.blocks)) == c.blockCount(int64(len(c.rawHeader))) {
 		_, err = f.WriteAt(c.encode(), 0)
 		done = true
 	}
@@ -52,16 +52,16 @@ func (c *compression) run(d disk.Disk, dir string) (done bool, err error) {
 	if err != nil || !done {
 		return false, err
 	}
-	if err := c.check(d, dir); err != nil {
+	if err := c.verify(d, dir); err != nil {
 		return false, err
 	}
 	return true, c.publish(d, dir)
 }
 
-// check reads what is to take the place of the only copy. A wrong read while it was made
-// would be damage for good.
-func (c *compression) check(d disk.Disk, dir string) error {
-	f, err := openResting(d, join(dir, compressedTemp))
+// verify reads the compressed file back before it replaces the only copy. Otherwise one wrong
+// read during the compression would become permanent damage.
+func (c *compression) verify(d disk.Disk, dir string) error {
+	f, err := openReopening(d, join(dir, compressedTemp))
 	if err != nil {
 		return err
 	}
@@ -71,47 +71,47 @@ func (c *compression) check(d disk.Disk, dir string) error {
 		return err
 	}
 	s := &SegmentInfo{}
-	err = s.describe(&openedSource{made, f, compressedTemp, true, made.bytes}, followerOf(d, dir, c.number), true)
+	err = s.describe(&segmentFile{made, f, compressedTemp, true, made.bytes}, successorOf(d, dir, c.number), true)
 	if err == nil && len(s.Damage) > 0 {
 		err = fmt.Errorf("%w: %s is not in order, and stays uncompressed until the next start: %s", ErrDamaged, segmentName(c.number), s.Damage[0])
 	}
 	return err
 }
 
-// target opens the file that is written; the first slice makes it.
-func (c *compression) target(d disk.Disk, dir string, src disk.File) (disk.File, error) {
-	if c.own != nil {
+// openTarget opens the file that is written; the first slice makes it.
+func (c *compression) openTarget(d disk.Disk, dir string, src disk.File) (disk.File, error) {
+	if c.rawHeader != nil {
 		return d.Open(join(dir, compressedTemp))
 	}
-	own := make([]byte, c.begin)
-	if _, err := src.ReadAt(own, 0); err != nil {
+	header := make([]byte, c.batchesOffset)
+	if _, err := src.ReadAt(header, 0); err != nil {
 		return nil, err
 	}
-	c.own = own
-	c.frames = make([]frame, c.count(c.begin)) // their number sets the length of the header
-	c.at = int64(len(c.encode()))
-	c.frames = c.frames[:0]
+	c.rawHeader = header
+	c.blocks = make([]block, c.blockCount(c.batchesOffset)) // their number sets the length of the header
+	c.writeOffset = int64(len(c.encode()))
+	c.blocks = c.blocks[:0]
 	return d.Create(join(dir, compressedTemp))
 }
 
-// slice compresses the next frames.
-func (c *compression) slice(src, f disk.File) error {
-	longest := max(c.length(len(c.frames)), 0) // of those that are left: only the last may be shorter
+// compressSlice compresses the next blocks.
+func (c *compression) compressSlice(src, f disk.File) error {
+	longest := max(c.blockLen(len(c.blocks)), 0) // of those that are left: only the last may be shorter
 	raw, packed := make([]byte, longest), make([]byte, s2.MaxEncodedLen(longest))
-	for k := 0; k < sliceFrames && int64(len(c.frames)) < c.count(c.begin); k++ {
-		n := len(c.frames)
-		raw = raw[:c.length(n)]
-		if got, err := src.ReadAt(raw, c.begin+int64(n)*c.every); err != nil && !errors.Is(err, io.EOF) {
+	for k := 0; k < sliceBlocks && int64(len(c.blocks)) < c.blockCount(c.batchesOffset); k++ {
+		n := len(c.blocks)
+		raw = raw[:c.blockLen(n)]
+		if got, err := src.ReadAt(raw, c.batchesOffset+int64(n)*c.blockBytes); err != nil && !errors.Is(err, io.EOF) {
 			return err
 		} else if got < len(raw) {
 			clear(raw[got:])
 		}
 		b := s2.Encode(packed, raw)
-		if _, err := f.WriteAt(b, c.at); err != nil {
+		if _, err := f.WriteAt(b, c.writeOffset); err != nil {
 			return err
 		}
-		c.frames = append(c.frames, frame{c.at, uint32(len(b)), crcOf(salted(c.number), b)})
-		c.at += int64(len(b))
+		c.blocks = append(c.blocks, block{c.writeOffset, uint32(len(b)), crcOf(salted(c.number), b)})
+		c.writeOffset += int64(len(b))
 	}
 	return nil
 }

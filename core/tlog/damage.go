@@ -10,151 +10,155 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// damage is what a log once held and can't be trusted to tell any more.
+// damage records which entries the log once held and can no longer read.
 type damage struct {
-	// unknown are entries that are gone: nothing intact of their ballot or a
-	// higher one stands behind them.
-	unknown map[core.Instance]gone
-	// lost: a batch is gone and nobody knows what it held. It may have replaced any entry
-	// of an instance greater than above, so of those only what is written at after or later counts.
-	lost  bool
-	above core.Instance
-	after place
-	// needed is the lowest instance greater than above that has no entry written at after or
-	// later; held are higher ones that have.
-	needed core.Instance
-	held   map[core.Instance]bool
-	// holes are what reads found later in segments that the start didn't read, and lost
-	// batches below which the node has everything again.
+	// unknown holds the unreadable entries whose instance and ballot are known. A later intact entry
+	// of the same or a higher ballot removes its instance from the map.
+	unknown map[core.Instance]unknownEntry
+	// batchLost says that a batch is unreadable and its records are unknown. It may have replaced
+	// any entry above the instance lostAbove, so such an entry counts only if it was written at
+	// trustedFrom or later.
+	batchLost   bool
+	lostAbove   core.Instance
+	trustedFrom address
+	// firstMissing is the lowest instance above lostAbove without a trusted entry. trusted holds the
+	// higher instances that have one.
+	firstMissing core.Instance
+	trusted      map[core.Instance]bool
+	// holes are lost batches that restrict reads but not the node's vote: a read found them after
+	// the start, or the node has healed above them.
 	holes []hole
-	// forgotten: promises are. The segment of the newest notice stays until a header repeats it.
+	// forgotten says whether promises were lost. The segment with the newest such notice, at
+	// forgottenAt, must stay until a segment header repeats the notice.
 	forgotten   forgotten
-	forgottenAt place
+	forgottenAt address
 }
 
-// hole is a batch of a segment that can't be read, nor what it held: instances
-// from above+1 to through count only where they stand at after or behind it.
+// hole is a lost batch whose range is bounded: an entry of the instances lostAbove+1 to through
+// counts only if it was written at trustedFrom or later.
 type hole struct {
-	above, through core.Instance
-	after          place
+	lostAbove, through core.Instance
+	trustedFrom        address
 }
 
-// gone is an entry that can't be read any more.
-type gone struct {
+// unknownEntry is an entry that can't be read any more.
+type unknownEntry struct {
 	ballot core.Ballot
 	commit core.Instance // commit index of the last intact batch before
 }
 
-// place is a place in the log.
-type place struct {
+// address is a byte offset in a segment. Addresses are ordered as the log was written.
+type address struct {
 	segment uint64
 	off     int64
 }
 
-func (p place) before(q place) bool {
+func (p address) before(q address) bool {
 	return p.segment < q.segment || p.segment == q.segment && p.off < q.off
 }
 
 func newDamage() *damage {
-	return &damage{unknown: map[core.Instance]gone{}, held: map[core.Instance]bool{}}
+	return &damage{unknown: map[core.Instance]unknownEntry{}, trusted: map[core.Instance]bool{}}
 }
 
-func (d *damage) none() bool { return len(d.unknown) == 0 && !d.lost }
+func (d *damage) none() bool { return len(d.unknown) == 0 && !d.batchLost }
 
-// miss notes that an entry is gone.
-func (d *damage) miss(i core.Instance, b core.Ballot, commit core.Instance) {
-	if g, ok := d.unknown[i]; ok {
-		commit = min(commit, g.commit)
-		if b.Less(g.ballot) {
-			b = g.ballot
+// addUnknown records that an entry is unreadable; commit is the commit index before it.
+func (d *damage) addUnknown(i core.Instance, b core.Ballot, commit core.Instance) {
+	if u, ok := d.unknown[i]; ok {
+		commit = min(commit, u.commit)
+		if b.Less(u.ballot) {
+			b = u.ballot
 		}
 	}
-	d.unknown[i] = gone{b, commit}
+	d.unknown[i] = unknownEntry{b, commit}
 }
 
-// lose notes that anything above commit may be gone, of what stands before after.
-func (d *damage) lose(commit core.Instance, after place) {
-	if d.lost {
-		commit = min(commit, d.above)
+// addLostBatch records that any entry above commit that was written before trustedFrom may have
+// been replaced.
+func (d *damage) addLostBatch(commit core.Instance, trustedFrom address) {
+	if d.batchLost {
+		commit = min(commit, d.lostAbove)
 	}
-	d.lost, d.above, d.after, d.needed = true, commit, after, commit+1
-	clear(d.held)
+	d.batchLost, d.lostAbove, d.trustedFrom, d.firstMissing = true, commit, trustedFrom, commit+1
+	clear(d.trusted)
 }
 
-// forget notes that promises are forgotten, and anything above an instance with them.
-func (d *damage) forget(above core.Instance, id core.MemberID, at place) {
-	d.forgotten.add(forgotten{true, id, above})
-	d.forgottenAt = at
+// addForgotten records a notice of forgotten promises, and its address.
+func (d *damage) addForgotten(above core.Instance, id core.MemberID, addr address) {
+	d.forgotten.merge(forgotten{true, id, above})
+	d.forgottenAt = addr
 }
 
-// marked adds a batch to a sum of damage: one that is damaged, or has notices of damage. The
-// end of damage holds for the sum that was known when it was written down. If a later start
-// finds another one, some of the damage is newer, though it stands before that, and none counts
-// as healed: the node learns it all again.
-func marked(sum, batch uint64) uint64 {
+// addDamage adds a batch that is damaged, or has a notice of damage, to a damage sum. A
+// RecordHealed carries the sum that was known when it was written. If a later start computes
+// another sum at that record, an earlier batch has been damaged since. The start then ignores
+// the record, and the node learns all entries again.
+func addDamage(sum, batch uint64) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write(le.AppendUint64(nil, batch))
 	return sum + h.Sum64()
 }
 
-// heal notes that everything above an instance is chosen and held again. At or below it
-// nothing has changed: that is in the state machine, and peers don't get it from here.
+// heal records that the log again holds everything above an instance, as chosen. Damage at or
+// below that instance remains: the state machine has those entries, and reads don't serve them.
 func (d *damage) heal(above core.Instance) {
-	maps.DeleteFunc(d.unknown, func(i core.Instance, _ gone) bool { return i > above })
-	if !d.lost {
+	maps.DeleteFunc(d.unknown, func(i core.Instance, _ unknownEntry) bool { return i > above })
+	if !d.batchLost {
 		return
 	}
-	if d.above < above {
-		d.holes = append(slices.Clip(d.holes), hole{d.above, above, d.after})
+	if d.lostAbove < above {
+		d.holes = append(slices.Clip(d.holes), hole{d.lostAbove, above, d.trustedFrom})
 	}
-	d.lost = false
-	clear(d.held)
+	d.batchLost = false
+	clear(d.trusted)
 }
 
-// moved notes that the batches that were gone in segment from, which is written anew, are
-// made up for at a place in the new one, or earlier.
-func (d *damage) moved(from uint64, to place) {
+// relocateHoles updates the holes of a segment that is being carried: entries are now trusted
+// from an address in the new segment.
+func (d *damage) relocateHoles(from uint64, to address) {
 	for k := range d.holes {
-		if s := d.holes[k].after.segment; s == from || s == to.segment {
-			d.holes[k].after = to
+		if s := d.holes[k].trustedFrom.segment; s == from || s == to.segment {
+			d.holes[k].trustedFrom = to
 		}
 	}
 }
 
-// keeps reports whether a notice stands in a segment, or behind it, that must not go.
-// repeated: the newest header says what is forgotten.
-func (d *damage) keeps(segment uint64, repeated bool) bool {
-	return d.lost && segment <= d.after.segment || d.forgotten.is && !repeated && segment <= d.forgottenAt.segment
+// pins reports whether a segment must stay, because it or a later one has a notice that must not
+// be lost. repeated says that the newest header repeats the forgotten promises.
+func (d *damage) pins(segment uint64, repeated bool) bool {
+	return d.batchLost && segment <= d.trustedFrom.segment || d.forgotten.present && !repeated && segment <= d.forgottenAt.segment
 }
 
-// maxHeld bounds the memory of held; beyond it needed stays lower than it could.
-const maxHeld = 1 << 16
+// maxTrusted bounds the size of damage.trusted. Beyond it firstMissing stays lower than it could
+// be.
+const maxTrusted = 1 << 16
 
-// hold notes an intact entry.
-func (d *damage) hold(i core.Instance, b core.Ballot) {
-	if g, ok := d.unknown[i]; ok && !b.Less(g.ballot) {
+// addIntact records an intact entry, which may make up for an unreadable one.
+func (d *damage) addIntact(i core.Instance, b core.Ballot) {
+	if u, ok := d.unknown[i]; ok && !b.Less(u.ballot) {
 		delete(d.unknown, i)
 	}
-	if !d.lost || i < d.needed {
+	if !d.batchLost || i < d.firstMissing {
 		return
 	}
-	if len(d.held) < maxHeld {
-		d.held[i] = true
+	if len(d.trusted) < maxTrusted {
+		d.trusted[i] = true
 	}
-	for d.held[d.needed] {
-		delete(d.held, d.needed)
-		d.needed++
+	for d.trusted[d.firstMissing] {
+		delete(d.trusted, d.firstMissing)
+		d.firstMissing++
 	}
 }
 
-// commit returns the commit index to restart with: that of the last intact batch
+// safeCommit returns the commit index to restart with: that of the last intact batch
 // before the first damage, and nothing that damage may have taken.
-func (d *damage) commit(last core.Instance) core.Instance {
-	for i, g := range d.unknown { // a minimum: the order can't matter
-		last = min(last, g.commit, i-1)
+func (d *damage) safeCommit(last core.Instance) core.Instance {
+	for i, u := range d.unknown { // a minimum: the order can't matter
+		last = min(last, u.commit, i-1)
 	}
-	if d.lost {
-		last = min(last, d.above)
+	if d.batchLost {
+		last = min(last, d.lostAbove)
 	}
 	return last
 }
@@ -162,25 +166,25 @@ func (d *damage) commit(last core.Instance) core.Instance {
 // maxBallot stands for "any ballot".
 var maxBallot = core.Ballot{Round: 1<<64 - 1, Member: 1<<32 - 1}
 
-// list returns it for the node, ascending, as far as it is above floor. A lost
-// batch shows as the lowest instance there that it may have held, in any ballot.
-func (d *damage) list(floor core.Instance) []core.Unknown {
-	list := slices.DeleteFunc(d.known(), func(u core.Unknown) bool { return u.Instance <= floor })
-	if !d.lost {
+// unknownAbove returns the damage above floor as core wants it, ascending. A lost batch appears
+// as the lowest missing instance above floor, with maxBallot.
+func (d *damage) unknownAbove(floor core.Instance) []core.Unknown {
+	list := slices.DeleteFunc(d.sortedUnknown(), func(u core.Unknown) bool { return u.Instance <= floor })
+	if !d.batchLost {
 		return list
 	}
-	needed := d.needed
-	if needed <= floor {
-		for needed = floor + 1; d.held[needed]; needed++ {
+	missing := d.firstMissing
+	if missing <= floor {
+		for missing = floor + 1; d.trusted[missing]; missing++ {
 		}
 	}
-	list = append(list, core.Unknown{Instance: needed, Ballot: maxBallot})
+	list = append(list, core.Unknown{Instance: missing, Ballot: maxBallot})
 	slices.SortStableFunc(list, func(a, b core.Unknown) int { return cmp.Compare(a.Instance, b.Instance) })
 	return list
 }
 
-// known returns the entries that are known to be gone, ascending.
-func (d *damage) known() (list []core.Unknown) {
+// sortedUnknown returns the unreadable entries, ascending.
+func (d *damage) sortedUnknown() (list []core.Unknown) {
 	for _, i := range slices.Sorted(maps.Keys(d.unknown)) {
 		list = append(list, core.Unknown{Instance: i, Ballot: d.unknown[i].ballot})
 	}
@@ -189,14 +193,14 @@ func (d *damage) known() (list []core.Unknown) {
 
 // describe says for people what is gone above floor; nothing if the node can vote.
 func (d *damage) describe(floor core.Instance) (what []string) {
-	all := slices.DeleteFunc(d.known(), func(u core.Unknown) bool { return u.Instance <= floor })
+	all := slices.DeleteFunc(d.sortedUnknown(), func(u core.Unknown) bool { return u.Instance <= floor })
 	if k := len(all); k == 1 {
 		what = append(what, fmt.Sprintf("the entry of instance %d is gone", all[0].Instance))
 	} else if k > 1 {
 		what = append(what, fmt.Sprintf("%d entries of the instances %d to %d are gone", k, all[0].Instance, all[k-1].Instance))
 	}
-	if d.lost {
-		what = append(what, fmt.Sprintf("a batch is gone that may have held anything above instance %d", d.above))
+	if d.batchLost {
+		what = append(what, fmt.Sprintf("a batch is gone that may have held anything above instance %d", d.lostAbove))
 	}
 	return what
 }
@@ -204,24 +208,25 @@ func (d *damage) describe(floor core.Instance) (what []string) {
 // clone returns a copy that may be changed while jobs read the original.
 func (d *damage) clone() *damage {
 	c := *d
-	c.unknown, c.held, c.holes = maps.Clone(d.unknown), maps.Clone(d.held), slices.Clone(d.holes)
+	c.unknown, c.trusted, c.holes = maps.Clone(d.unknown), maps.Clone(d.trusted), slices.Clone(d.holes)
 	return &c
 }
 
-// serves says why the entry of instance i found at a place must not be read.
-func (d *damage) serves(i core.Instance, at location) error {
-	g, unknown := d.unknown[i]
-	held := at.entry.kind != 0
+// checkServable returns an error unless the entry found for instance i may be served: it exists,
+// and no unreadable entry may have replaced it.
+func (d *damage) checkServable(i core.Instance, loc location) error {
+	u, unknown := d.unknown[i]
+	held := loc.entry.kind != 0
 	switch {
-	case at.gone:
-		return fmt.Errorf("%w: instance %d in ballot %v was in a batch of %s that can't be read", ErrDamaged, i, at.entry.ballot, segmentName(at.segment))
-	case unknown && (!held || at.entry.ballot.Less(g.ballot)):
-		return fmt.Errorf("%w: instance %d in ballot %v is gone", ErrDamaged, i, g.ballot)
-	case d.lost && i > d.above && (!held || place{at.segment, at.off}.before(d.after)):
+	case loc.unreadable:
+		return fmt.Errorf("%w: instance %d in ballot %v was in a batch of %s that can't be read", ErrDamaged, i, loc.entry.ballot, segmentName(loc.segment))
+	case unknown && (!held || loc.entry.ballot.Less(u.ballot)):
+		return fmt.Errorf("%w: instance %d in ballot %v is gone", ErrDamaged, i, u.ballot)
+	case d.batchLost && i > d.lostAbove && (!held || address{loc.segment, loc.off}.before(d.trustedFrom)):
 		return fmt.Errorf("%w: instance %d may have been in a batch that is gone", ErrDamaged, i)
 	}
 	for _, h := range d.holes {
-		if i > h.above && i <= h.through && (!held || place{at.segment, at.off}.before(h.after)) {
+		if i > h.lostAbove && i <= h.through && (!held || address{loc.segment, loc.off}.before(h.trustedFrom)) {
 			return fmt.Errorf("%w: instance %d may have been in a batch that is gone", ErrDamaged, i)
 		}
 	}

@@ -1,5 +1,5 @@
-// Package tlog keeps a node's transaction log on a Disk: what the node accepted,
-// what it promised, and nothing that it would have to take back.
+// Package tlog is a node's write-ahead log on a Disk: the entries that the node accepted, and
+// its hard state (promise, commit index, longest lease).
 //
 // # Picture
 //
@@ -9,43 +9,50 @@
 //	                 NextRead/ReadJob <────────┤
 //	                                     001.tlx 002.tlog <── NextUpkeep/UpkeepJob
 //
-// The owner appends in memory and hands out jobs; a job does the I/O on any
-// goroutine. At most one sync is out, so at most one batch is ever in doubt. At
-// most one piece of upkeep is out, beside everything else: it compresses and
-// removes what nobody needs, and writes zeros ahead. NextInstall lets the log go
-// on above a snapshot.
+// The owner appends in memory and asks for jobs; a job does the I/O on any goroutine. At most
+// one sync is in flight, so a crash can tear only the last batch. At most one upkeep job runs
+// beside it: it compresses and removes old segments, and preallocates files. NextInstall
+// continues the log above a snapshot.
+//
+// Unlike Raft's log, this one is never truncated at its end. Per instance (log index) the entry
+// of the highest ballot counts, whatever the order in the files: a higher ballot replaces one
+// instance and leaves later ones alone. Entries below the base instance are void: they were
+// removed (collapsed), or a snapshot replaced them.
 //
 // # Files
 //
-// A log directory holds ID (whose it is, which segment is the newest) and
-// segments NNN.tlog, each a header and batches. A roll begins a segment that
-// *follows* the newest. An open begins one that *replaces* the newest and holds
-// its valid batches written anew. Either counts once ID names it. Older segments
-// become NNN.tlx, compressed, and go from the oldest on; BASE says how far. Files
-// of zeros wait to be the next segment (ahead) or to be given up when the disk is
-// full (reserve). The formats stand as tables above their codecs: batch.go,
-// segment.go, idfile.go, basemark.go, tlx.go; codec.go and head.go are what they share.
+// A log directory holds ID (the node's identity, and the number of the newest segment) and
+// segments NNN.tlog, each a header and batches. A roll begins a segment that *follows* the
+// newest. An open begins one that *replaces* the newest, and *carries* (copies) the valid
+// records into it. Either counts, as a part of the log, once ID names it. Older segments are
+// compressed to NNN.tlx and removed from the oldest on; the manifest BASE says how far. Two
+// files hold zeros: ahead becomes the next segment, and reserve is removed when the disk is
+// full.
 //
 // # Recovery
 //
-// A bad batch with something intact behind it was synced, so it is damage. The
-// last one, if bad, was never acknowledged, and is cut. judge.go has the table.
-// Damage is never dropped: what is gone is reported as unknown, not served by
-// reads, and noted in the log until something newer makes it unimportant.
+// A bad batch at the very end is *torn*: it was never acknowledged, and is cut off. A bad batch
+// with something behind it was synced, so it is *damaged*, or *lost* if not even its record
+// table is known. An idle log ends with an empty batch, the *sync marker*, so that its last
+// records have something behind them. Damage is never dropped: Open reports the affected
+// instances as unknown, reads don't serve them, and a *notice* stays in the log until newer
+// entries replace them.
 //
-// Per instance the entry of the highest ballot counts, whatever the order in the
-// files: a higher ballot replaces one instance and leaves later ones alone.
-//
-// Segments that hold nothing above the state machine's checkpoint are not read at
-// a start, but by the first read that needs them.
+// A start skips the segments that hold nothing above the state machine's checkpoint. The first
+// read that needs one scans it.
 //
 // # Where to read on
 //
-// log.go is the front door; queue.go, sync.go, writer.go the way of a record to
-// the platter; cache.go, index.go, search.go, read.go, look.go the way back; open.go,
-// chain.go, scan.go, sight.go, judge.go, recover.go, damage.go, carry.go what happens
-// at a start, beside.go and setting.go how it meets the store, repeated.go what headers
-// add up; upkeep.go, compress.go, zeros.go, space.go, room.go, install.go what
-// keeps it small; inspect.go says what a start would find; dump.go, ls.go, verify.go
-// show a log to people, offline.
+//   - The interface: log.go, errors.go, stats.go.
+//   - Writing: queue.go, sync.go, writer.go, segmentlist.go.
+//   - The formats, each drawn above its codec: batch.go, segment.go, idfile.go, manifest.go,
+//     tlx.go. They share codec.go and header.go.
+//   - Reading: cache.go, index.go, read.go, lookup.go.
+//   - A start: open.go, chain.go (finds the segments), scan.go (finds the batches), classify.go
+//     (torn or damaged), recover.go, damage.go, checkpoint.go (log and store together),
+//     carry.go, fingerprint.go.
+//   - Keeping the log small: upkeep.go, compress.go, space.go, install.go.
+//   - Offline tools: inspect.go, dump.go, ls.go, verify.go.
+//
+// DESIGN.md has the decisions, and what was rejected.
 package tlog

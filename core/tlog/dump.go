@@ -10,7 +10,7 @@ import (
 )
 
 // Dump prints the log in dir for people, one line per batch and per record. It
-// judges damage as an open would, works on damaged logs, takes no lock and
+// classifies damage as an open would, works on damaged logs, takes no lock and
 // changes nothing. On a log in use it shows what has been written so far.
 func Dump(w io.Writer, d disk.Disk, dir string) error {
 	p := &printer{w: w}
@@ -62,7 +62,7 @@ func (p *printer) damage(what string) {
 }
 
 func (p *printer) segment(d disk.Disk, dir string, number, newest uint64) error {
-	f, err := openSource(d, dir, number)
+	f, err := openSegmentFile(d, dir, number)
 	switch {
 	case errors.Is(err, disk.ErrNotExist):
 		return nil // a running log removed it
@@ -86,8 +86,8 @@ func (p *printer) segment(d disk.Disk, dir string, number, newest uint64) error 
 		return err
 	}
 	p.header(f, head, pg.size, number > newest)
-	err = walk(pg, head, followerOf(d, dir, head.number), p)
-	if c, ok := f.source.(*compressed); ok {
+	err = walk(pg, head, successorOf(d, dir, head.number), p)
+	if c, ok := f.segmentReader.(*compressedReader); ok {
 		for _, what := range c.damage {
 			p.damage(what)
 		}
@@ -95,9 +95,9 @@ func (p *printer) segment(d disk.Disk, dir string, number, newest uint64) error 
 	return err
 }
 
-// followerOf returns the header of the segment that follows one, if it can be
+// successorOf returns the header of the segment that follows one, if it can be
 // found right behind it; nil otherwise.
-func followerOf(d disk.Disk, dir string, number uint64) *segmentHeader {
+func successorOf(d disk.Disk, dir string, number uint64) *segmentHeader {
 	names, err := d.List(dir)
 	if err != nil {
 		return nil
@@ -107,7 +107,7 @@ func followerOf(d disk.Disk, dir string, number uint64) *segmentHeader {
 		if !ok || n <= number {
 			continue
 		}
-		f, err := openSource(d, dir, n)
+		f, err := openSegmentFile(d, dir, n)
 		if err != nil {
 			continue
 		}
@@ -120,11 +120,11 @@ func followerOf(d disk.Disk, dir string, number uint64) *segmentHeader {
 	return nil
 }
 
-func (p *printer) header(f *openedSource, h *headFound, size int64, uncounted bool) {
+func (p *printer) header(f *segmentFile, h *parsedHeader, size int64, uncounted bool) {
 	how := "first"
 	switch {
 	case h.replaced != 0:
-		how = fmt.Sprintf("replaces %s, batches %d..%d", segmentName(h.replaced), h.first, h.carried)
+		how = fmt.Sprintf("replaces %s, batches %d..%d", segmentName(h.replaced), h.firstBatch, h.lastCarried)
 	case h.prev != 0:
 		how = fmt.Sprintf("follows %s, which ends with batch %d", segmentName(h.prev), h.prevLast)
 	}
@@ -139,8 +139,8 @@ func (p *printer) header(f *openedSource, h *headFound, size int64, uncounted bo
 	if h.base > 1 || len(h.setting) > 0 {
 		p.line("        base=%d oldest=%s setting=%dB", h.base, segmentName(h.oldest), len(h.setting))
 	}
-	if h.forgotten.is {
-		p.line("        promises were lost, member ids through %d void", h.forgotten.id)
+	if h.forgotten.present {
+		p.line("        promises were lost, member ids through %d void", h.forgotten.maxVoidID)
 	}
 	if uncounted {
 		p.line("        ID does not name it yet: an open ignores it")
@@ -154,14 +154,14 @@ func stateString(s core.HardState) string {
 	return fmt.Sprintf("promised=%v commit=%d lease=%v", s.Promised, s.Commit, s.LongestLease)
 }
 
-// kept implements visitor.
-func (p *printer) kept(s *scanner, f found, bad []int, padding bool) error {
+// onBatch implements visitor.
+func (p *printer) onBatch(s *scanner, f region, bad []int, padding bool) error {
 	h := f.head
 	word := "batch"
 	if len(h.table) == 0 {
 		word = "empty"
 	}
-	p.line("  %s %d at %d: records=%d bytes=%d %s", word, h.number, f.off, len(h.table), h.bodies, stateString(h.state))
+	p.line("  %s %d at %d: records=%d bytes=%d %s", word, h.number, f.off, len(h.table), h.bodyBytes, stateString(h.state))
 	if padding {
 		p.damage("the padding has changed")
 	}
@@ -174,15 +174,15 @@ func (p *printer) kept(s *scanner, f found, bad []int, padding bool) error {
 			if err != nil {
 				return err
 			}
-			state = memberWords(value)
+			state = describeValue(value)
 		}
 		p.line("    %v%s", &h.table[i], state)
 	}
 	return p.err
 }
 
-// memberWords names the values that a change of members leaves in the log; "" for all others.
-func memberWords(v core.Value) string {
+// describeValue names the values that a change of members leaves in the log; "" for all others.
+func describeValue(v core.Value) string {
 	if _, m, err := v.Members(); err == nil {
 		return fmt.Sprintf(" members: %v", m)
 	}
@@ -205,9 +205,9 @@ func (e *tableEntry) String() string {
 		return fmt.Sprintf("setting bytes=%d crc=%08x", e.length, e.crc)
 	case recordUnknown:
 		return fmt.Sprintf("unknown i=%d ballot=%v: damage took it", e.instance, e.ballot)
-	case recordVanished:
+	case recordLostBatch:
 		return fmt.Sprintf("lost: damage may have taken anything above i=%d", e.instance)
-	case recordLost:
+	case recordLegacyLost:
 		return fmt.Sprintf("lost: damage may have taken anything above i=%d, and promises", e.instance)
 	case core.RecordForgotten:
 		return fmt.Sprintf("forgotten: this is an older copy of the disk, from i=%d; promises are lost, member ids through %d void", e.instance, e.ballot.Member)
@@ -218,8 +218,8 @@ func (e *tableEntry) String() string {
 	}
 }
 
-// gone implements visitor.
-func (p *printer) gone(number uint64, table []tableEntry) error {
+// onUnreadable implements visitor.
+func (p *printer) onUnreadable(number uint64, table []tableEntry) error {
 	p.line("  batch %d DAMAGED, its records as the next header names them:", number)
 	for i := range table {
 		p.line("    %v DAMAGED", &table[i])
@@ -227,14 +227,14 @@ func (p *printer) gone(number uint64, table []tableEntry) error {
 	return p.err
 }
 
-// vanished implements visitor.
-func (p *printer) vanished(number uint64) error {
+// onLost implements visitor.
+func (p *printer) onLost(number uint64) error {
 	p.line("  batch %d DAMAGED, nothing is known of its records", number)
 	return p.err
 }
 
-// torn implements visitor.
-func (p *printer) torn(number uint64, off int64) error {
+// onTorn implements visitor.
+func (p *printer) onTorn(number uint64, off int64) error {
 	p.line("  batch %d at %d torn: never acknowledged, an open cuts it", number, off)
 	return p.err
 }

@@ -25,8 +25,8 @@ var (
 	// ErrCollapsed: the log begins above the instance. What was there was removed,
 	// or a snapshot took its place.
 	ErrCollapsed = errors.New("tlog: the log begins above the instance")
-	// ErrMoved: the entry was written anew elsewhere in the log while a job was on its way
-	// to it.
+	// ErrMoved: the entry was carried to another segment while the read was in flight. A new read
+	// finds it.
 	ErrMoved = errors.New("tlog: the entry was moved")
 	// ErrNoSpace: the disk is full. Nothing is lost and nothing is decided: what
 	// waited still waits, in order, and may be tried again.
@@ -41,8 +41,8 @@ func foreignf(format string, args ...any) error { return wrap(ErrForeign, "T101"
 func missingf(format string, args ...any) error { return wrap(ErrMissing, "T103", format, args) }
 func damagedf(format string, args ...any) error { return wrap(ErrDamaged, "T104", format, args) }
 
-// explained says what to do about a drive that can't read what is needed.
-func explained(err error) error {
+// explainIOError says what to do about a drive that can't read what is needed.
+func explainIOError(err error) error {
 	if !errors.Is(err, disk.ErrIO) || errors.Is(err, ErrDamaged) {
 		return err
 	}
@@ -67,9 +67,9 @@ func failedSync(err error) error {
 	return syncError{err}
 }
 
-// noSpace reports whether err says that there was no room for something, and that
-// nothing has happened.
-func noSpace(err error) bool {
+// isNoSpace reports whether an operation failed on a full disk and may be retried. A failed sync
+// never may.
+func isNoSpace(err error) bool {
 	return errors.Is(err, disk.ErrFull) && !errors.As(err, new(syncError))
 }
 

@@ -13,8 +13,8 @@ import (
 
 func FuzzBatch(f *testing.F) {
 	h := batchHeader{segment: 3, offset: 8192, number: 7, state: promised(2, 5),
-		table:  []tableEntry{{kind: core.RecordAccepted, instance: 6, ballot: core.Ballot{Round: 2, Member: 1}}},
-		before: []tableEntry{{kind: core.RecordGenesis, length: 9}}}
+		table:     []tableEntry{{kind: core.RecordAccepted, instance: 6, ballot: core.Ballot{Round: 2, Member: 1}}},
+		prevTable: []tableEntry{{kind: core.RecordGenesis, length: 9}}}
 	f.Add(h.encode(nil, 9), true)
 	f.Add([]byte(batchMagic), false)
 	f.Fuzz(func(t *testing.T, b []byte, sum bool) {
@@ -34,8 +34,8 @@ func FuzzBatch(f *testing.F) {
 }
 
 func FuzzSegmentHeader(f *testing.F) {
-	h := segmentHeader{number: 3, prev: 2, prevLast: 6, replaced: 1, first: 7, carried: 8, base: 1, cluster: "c", node: "n",
-		genesis: core.EncodeGenesis(nil, testGenesis()), before: []tableEntry{{kind: core.RecordAdopted, length: 8}}}
+	h := segmentHeader{number: 3, prev: 2, prevLast: 6, replaced: 1, firstBatch: 7, lastCarried: 8, base: 1, cluster: "c", node: "n",
+		genesis: core.EncodeGenesis(nil, testGenesis()), prevTable: []tableEntry{{kind: core.RecordAdopted, length: 8}}}
 	f.Add(h.encode(), true)
 	f.Add([]byte(segmentMagic), false)
 	f.Fuzz(func(t *testing.T, b []byte, sum bool) {
@@ -55,8 +55,8 @@ func FuzzSegmentHeader(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if head.batches < 2*pageBytes || head.batches%(2*pageBytes) != 0 {
-			t.Fatalf("batches at %d", head.batches)
+		if head.batchesOffset < 2*pageBytes || head.batchesOffset%(2*pageBytes) != 0 {
+			t.Fatalf("batches at %d", head.batchesOffset)
 		}
 	})
 }

@@ -29,7 +29,7 @@ func golden(t *testing.T, name, got string) {
 	require.Equal(t, string(want), got)
 }
 
-// goldenLog holds each kind of record, an overwritten instance, a seal, a roll
+// goldenLog holds each kind of record, an overwritten instance, a sync marker, a roll
 // and an open.
 func goldenLog(t *testing.T) *simdisk.Mem {
 	d := simdisk.NewMem(0)

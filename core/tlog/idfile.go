@@ -39,71 +39,72 @@ const (
 )
 
 type idFile struct {
-	incarnation core.Incarnation
-	newest      uint64
-	needs       byte // the lowest version that reads the log; 0: the first
-	since       core.Instance
-	cluster     string
-	node        string
+	incarnation     core.Incarnation
+	newest          uint64
+	minVersion      byte // the lowest version that reads the log; 0: the first
+	minVersionSince core.Instance
+	cluster         string
+	node            string
 }
 
-// need takes in that the log holds a record.
-func (id *idFile) need(r *core.Record) {
-	if version, since := r.Needs(); version > max(id.needs, 1) {
-		id.needs, id.since = version, since
+// requireVersion raises minVersion to the version that can read a record.
+func (id *idFile) requireVersion(r *core.Record) {
+	if version, since := r.Needs(); version > max(id.minVersion, 1) {
+		id.minVersion, id.minVersionSince = version, since
 	}
 }
 
 func (id *idFile) encode() []byte {
-	h := idHead
-	if id.needs == 0 {
+	h := idFormat
+	if id.minVersion == 0 {
 		h.version = 1
 	}
 	b := h.begin()
-	if id.needs != 0 {
-		b = le.AppendUint64(append(b, id.needs), uint64(id.since))
+	if id.minVersion != 0 {
+		b = le.AppendUint64(append(b, id.minVersion), uint64(id.minVersionSince))
 	}
 	b = append(b, id.incarnation[:]...)
 	b = le.AppendUint64(b, id.newest)
 	b = appendStr(appendStr(b, id.cluster), id.node)
-	b = idHead.end(b)
+	b = idFormat.end(b)
 	return append(b, b...)
 }
 
 var errID = errors.New("no ID")
 
-var idHead = head{magic: idMagic, version: idVersion, fixed: idFixed, max: maxIDLen, none: errID}
+var idFormat = headerFormat{magic: idMagic, version: idVersion, minLen: idFixed, maxLen: maxIDLen, errInvalid: errID}
 
 func decodeID(b []byte) (*idFile, error) {
-	f, length, version, err := idHead.open(b)
+	f, length, version, err := idFormat.open(b)
 	if errors.Is(err, errNewerSegment) {
 		if err2 := newerID(b); err2 != nil {
 			return nil, err2
 		}
 	}
 	if err == nil && !allZero(b[length:]) {
-		err = fmt.Errorf("%w: checksum", errID) // of a page: it has no other
+		err = fmt.Errorf("%w: checksum", errID) // the CRC doesn't cover the padding
 	}
 	if err != nil {
 		return nil, err
 	}
 	id := new(idFile)
 	if version > 1 {
-		id.needs, id.since = f.u8(), core.Instance(f.u64())
+		id.minVersion, id.minVersionSince = f.u8(), core.Instance(f.u64())
 	}
 	id.incarnation, id.newest, id.cluster, id.node = f.incarnation(), f.u64(), f.str(), f.str()
-	if id.needs > core.Version {
+	if id.minVersion > core.Version {
 		return nil, newerID(b)
 	}
-	if f.bad || version > 1 && id.needs < 2 || len(f.b) != 0 || id.incarnation.IsZero() || id.newest > maxNumber {
+	if f.bad || version > 1 && id.minVersion < 2 || len(f.b) != 0 || id.incarnation.IsZero() || id.newest > maxNumber {
 		return nil, fmt.Errorf("%w: fields", errID)
 	}
 	return id, nil
 }
 
-// newerID says what the newer build wrote whose ID this is; nil if it doesn't say so.
+// newerID returns an error that names the version which an ID requires; nil if the ID names no
+// newer one.
 func newerID(b []byte) error {
-	f := fields{b: b[min(headFields, len(b)):]}
+	f := fields{b: b[min(preambleLen, len(b)):]}
 	e := &core.NewerError{Cluster: f.u8(), Since: core.Instance(f.u64()), Speaks: core.Version}
 	if f.bad || e.Cluster <= core.Version || e.Since > maxInstance {
 		return nil
@@ -177,4 +178,4 @@ func join(dir, name string) string {
 }
 
 // closeQuietly closes a file that was only read: nothing can be lost any more.
-func closeQuietly(f source) { _ = f.Close() }
+func closeQuietly(f segmentReader) { _ = f.Close() }

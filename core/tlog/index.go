@@ -7,22 +7,21 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// markBytes is how much of a segment one mark covers, about, at most.
-const markBytes = 256 << 10
+// extentBytes is about the most that one extent covers.
+const extentBytes = 256 << 10
 
-// index tells in which parts of which segments an instance may be. It is sparse:
-// one mark covers about 256 KiB of batches, so 10 million instances that were
-// synced one by one (40 GB of log) cost 160,000 marks. Marks are never changed
-// once they are in the slice, so jobs read a copy of the slice header.
+// index tells in which parts of which segments an instance may be. It is sparse: 10 million
+// instances that were synced one by one (40 GB of log) cost 160,000 extents. An extent in the
+// slice never changes, so jobs read a copy of the slice header.
 type index struct {
-	marks []mark
-	open  mark  // the newest, still growing; end 0: none
-	every int64 // bytes that one mark covers, about; 0: markBytes
+	extents     []extent
+	tail        extent // the newest, still growing; end 0: none
+	extentBytes int64  // about how much one extent covers; 0: the constant extentBytes
 }
 
-// mark covers the batches of a segment in off..end-1, whose accepted entries
-// are of the instances min..max.
-type mark struct {
+// extent is an entry of the index. It covers the batches at the offsets off..end-1 of a segment,
+// whose accepted entries are of the instances min..max.
+type extent struct {
 	segment  uint64
 	salt     uint64
 	off, end int64
@@ -30,94 +29,96 @@ type mark struct {
 	// indexed, or is known to be damaged.
 	first, last uint64
 	min, max    core.Instance
-	reach       core.Instance // highest max of this mark and all before it
-	// follower: the mark is of a whole segment that nobody has looked into yet,
-	// followed by one with this header. The first read that needs it does.
-	follower *segmentHeader
+	runningMax  core.Instance // highest max of this extent and all before it
+	// successor is set if the extent is a whole segment that the start skipped: it is the header of
+	// the next segment. The first read that needs the segment scans it.
+	successor *segmentHeader
 }
 
-// add takes in a batch that is durable.
-func (x *index) add(p placed) {
+// add indexes a durable batch.
+func (x *index) add(p placement) {
 	if p.max == 0 {
 		return
 	}
-	m := &x.open
-	if p.segment < m.segment || p.segment == m.segment && p.off < m.end {
-		assertf("batch at %d of segment %d indexed behind %d of segment %d", p.off, p.segment, m.end, m.segment)
+	ext := &x.tail
+	if p.segment < ext.segment || p.segment == ext.segment && p.off < ext.end {
+		assertf("batch at %d of segment %d indexed behind %d of segment %d", p.off, p.segment, ext.end, ext.segment)
 	}
-	if m.end != 0 && (m.segment != p.segment || p.end-m.off > cmp.Or(x.every, markBytes)) {
-		x.close()
+	if ext.end != 0 && (ext.segment != p.segment || p.end-ext.off > cmp.Or(x.extentBytes, extentBytes)) {
+		x.closeTail()
 	}
-	if m.end == 0 {
-		*m = mark{segment: p.segment, salt: p.salt, off: p.off, first: p.number, min: p.min, reach: m.reach}
+	if ext.end == 0 {
+		*ext = extent{segment: p.segment, salt: p.salt, off: p.off, first: p.number, min: p.min, runningMax: ext.runningMax}
 	}
-	m.end, m.last = p.end, p.number
-	m.min, m.max = min(m.min, p.min), max(m.max, p.max)
-	m.reach = max(m.reach, m.max)
+	ext.end, ext.last = p.end, p.number
+	ext.min, ext.max = min(ext.min, p.min), max(ext.max, p.max)
+	ext.runningMax = max(ext.runningMax, ext.max)
 }
 
-// close ends the growing mark.
-func (x *index) close() {
-	if x.open.end != 0 {
-		x.marks = append(x.marks, x.open)
-		x.open = mark{reach: x.open.reach}
+// closeTail ends the growing extent.
+func (x *index) closeTail() {
+	if x.tail.end != 0 {
+		x.extents = append(x.extents, x.tail)
+		x.tail = extent{runningMax: x.tail.runningMax}
 	}
 }
 
-// addWhole takes in a segment that wasn't looked into.
-func (x *index) addWhole(m mark) {
-	x.close()
-	m.reach = max(x.open.reach, m.max)
-	x.marks = append(x.marks, m)
-	x.open = mark{reach: m.reach}
+// addUnscanned indexes a segment that the start skipped.
+func (x *index) addUnscanned(ext extent) {
+	x.closeTail()
+	ext.runningMax = max(x.tail.runningMax, ext.max)
+	x.extents = append(x.extents, ext)
+	x.tail = extent{runningMax: ext.runningMax}
 }
 
-// snapshot returns all marks; jobs may read them beside later adds.
-func (x *index) snapshot() ([]mark, mark) { return x.marks[:len(x.marks):len(x.marks)], x.open }
+// snapshot returns all extents; jobs may read them beside later adds.
+func (x *index) snapshot() ([]extent, extent) {
+	return x.extents[:len(x.extents):len(x.extents)], x.tail
+}
 
-// replace puts other marks in the place of those of one segment, which is not the
-// newest. What jobs have stays as it is.
-func (x *index) replace(segment uint64, marks []mark) {
-	if x.open.segment == segment {
-		x.close()
+// replace exchanges the extents of a segment other than the newest. It copies the slice, which
+// jobs may be reading.
+func (x *index) replace(segment uint64, extents []extent) {
+	if x.tail.segment == segment {
+		x.closeTail()
 	}
-	at := slices.IndexFunc(x.marks, func(m mark) bool { return m.segment == segment })
-	if at < 0 {
+	start := slices.IndexFunc(x.extents, func(ext extent) bool { return ext.segment == segment })
+	if start < 0 {
 		return
 	}
-	after := at
-	for after < len(x.marks) && x.marks[after].segment == segment {
-		after++
+	end := start
+	for end < len(x.extents) && x.extents[end].segment == segment {
+		end++
 	}
-	all := slices.Concat(x.marks[:at], marks, x.marks[after:])
-	x.marks = reached(all)
+	all := slices.Concat(x.extents[:start], extents, x.extents[end:])
+	x.extents = withRunningMax(all)
 }
 
-// reached computes what each mark and all before it reach.
-func reached(marks []mark) []mark {
+// withRunningMax recomputes runningMax of each extent.
+func withRunningMax(extents []extent) []extent {
 	reach := core.Instance(0)
-	for i := range marks {
-		reach = max(reach, marks[i].max)
-		marks[i].reach = reach
+	for i := range extents {
+		reach = max(reach, extents[i].max)
+		extents[i].runningMax = reach
 	}
-	return marks
+	return extents
 }
 
-// isWhole reports whether nobody has looked into a segment yet.
-func (x *index) isWhole(segment uint64) bool {
-	return slices.ContainsFunc(x.marks, func(m mark) bool { return m.segment == segment && m.follower != nil })
+// isUnscanned reports whether the start skipped a segment and no read has scanned it since.
+func (x *index) isUnscanned(segment uint64) bool {
+	return slices.ContainsFunc(x.extents, func(ext extent) bool { return ext.segment == segment && ext.successor != nil })
 }
 
-// firstFrom returns the lowest instance from base on that a mark covers; 0: none.
+// firstFrom returns the lowest instance from base on that an extent covers; 0: none.
 func (x *index) firstFrom(base core.Instance) (first core.Instance) {
-	look := func(m mark) {
-		if m.end != 0 && m.max >= base && (first == 0 || max(m.min, base) < first) {
-			first = max(m.min, base)
+	consider := func(ext extent) {
+		if ext.end != 0 && ext.max >= base && (first == 0 || max(ext.min, base) < first) {
+			first = max(ext.min, base)
 		}
 	}
-	for _, m := range x.marks {
-		look(m)
+	for _, ext := range x.extents {
+		consider(ext)
 	}
-	look(x.open)
+	consider(x.tail)
 	return first
 }

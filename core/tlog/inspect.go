@@ -12,10 +12,10 @@ func Inspect(d disk.Disk, o Options) (*Opened, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
 	}
-	l := &Log{d: d, opts: o, front: make([]byte, baseFile),
-		index: index{every: o.piece(markBytes)}}
+	l := &Log{d: d, opts: o, headerBuf: make([]byte, baseFileBytes),
+		index: index{extentBytes: o.stepBytes(extentBytes)}}
 	opened, err := l.inspect()
-	return opened, explained(err)
+	return opened, explainIOError(err)
 }
 
 func (l *Log) inspect() (*Opened, error) {
@@ -23,13 +23,13 @@ func (l *Log) inspect() (*Opened, error) {
 	if err != nil && !errors.Is(err, disk.ErrNotExist) {
 		return nil, err
 	}
-	id, a, err := l.identity(names)
+	id, r, err := l.loadID(names)
 	if err != nil {
 		return nil, err
 	}
-	chain := &segmentChain{d: l.d, dir: l.opts.Dir, id: id, front: l.front, stays: true}
+	chain := &segmentChain{d: l.d, dir: l.opts.Dir, id: id, headerBuf: l.headerBuf, readOnly: true}
 	defer chain.close()
-	opened, err := l.recover(chain, a, names)
+	opened, err := l.recover(chain, r, names)
 	if err != nil {
 		return nil, err
 	}

@@ -11,217 +11,217 @@ import (
 // InstallJob makes the log go on from a snapshot. It is the Log's again after
 // FinishInstall.
 type InstallJob struct {
-	w        *writer
-	snapshot core.Instance
-	state    core.HardState
-	source   *ReadJob // knows where the entries are
-	last     core.Instance
-	noted    []hole         // in the segments that it takes the place of
-	unknown  []core.Unknown // likewise
+	w              *writer
+	snapshot       core.Instance
+	state          core.HardState
+	oldLog         *ReadJob // locates the entries in the segments that are replaced
+	last           core.Instance
+	writtenHoles   []hole         // those that have a notice in the new segment
+	writtenUnknown []core.Unknown // likewise
 
-	reserve bool
-	gaveUp  bool
+	hasReserve      bool
+	releasedReserve bool
 
-	index  index
-	damage *damage
-	seen   uint64
-	err    error
-	ran    bool
+	index     index
+	damage    *damage
+	damageSum uint64
+	err       error
+	ran       bool
 }
 
-// NextInstall hands out the job that tells the log of a snapshot of instance s,
-// which is durably in place as the state machine's: a new segment that *replaces*
-// all there is, with the promise, the snapshot's setting and all own entries above s. What is at or below s
-// is void from now on, whatever becomes of the job. No sync is out; what was appended and
-// isn't durable goes behind it, and so does the state that rests on it: a commit index of
-// entries that wait, or a promise that is younger than they are.
+// NextInstall returns the job that continues the log above a snapshot of instance s, which the
+// state machine has durably installed. The job writes a segment that replaces all others, with
+// the promise, the snapshot's setting and this log's entries above s. Entries at or below s are
+// void from this call on, even if the job fails.
+//
+// No sync may be in flight. Appends that aren't durable yet are written after the job, and so is
+// their state: its commit index may rest on them, and its promise may be younger than they are.
 func (l *Log) NextInstall(s core.Instance, setting []byte) *InstallJob {
-	if l.out || l.failed {
+	if l.writerLent || l.failed {
 		assertf("a snapshot is installed beside a sync, or after one that failed")
 	}
 	state := l.w.state
 	state.Commit = max(state.Commit, s)
 	read := &ReadJob{d: l.d, dir: l.opts.Dir, damage: l.damage, from: max(s+1, l.base)}
-	read.marks, read.open = l.index.snapshot()
+	read.extents, read.tail = l.index.snapshot()
 	l.raiseBase(s + 1)
 	l.lendWriter()
 	l.w.setting = laterSetting(l.w.setting, setting)
 	l.w.oldest = l.w.id.newest + 1
-	l.installing = &InstallJob{w: l.w, snapshot: s, state: state, source: read, last: l.last, reserve: l.space.reserve}
+	l.installing = &InstallJob{w: l.w, snapshot: s, state: state, oldLog: read, last: l.last, hasReserve: l.space.hasReserve}
 	return l.installing
 }
 
 // Run writes and syncs, on any goroutine.
 func (j *InstallJob) Run() {
 	j.ran = true
-	j.err = j.install()
-	if !noSpace(j.err) || !j.reserve {
+	j.err = j.writeSegment()
+	if !isNoSpace(j.err) || !j.hasReserve {
 		return
 	}
-	j.gaveUp = true
-	if j.err = j.w.giveUpReserve(); j.err == nil {
-		j.err = j.install()
+	j.releasedReserve = true
+	if j.err = j.w.releaseReserve(); j.err == nil {
+		j.err = j.writeSegment()
 	}
 }
 
-// install writes the segment; where the disk has no room for it nothing has
-// happened.
-func (j *InstallJob) install() error {
+// writeSegment writes and publishes the new segment. On a full disk it leaves the log as it was.
+func (j *InstallJob) writeSegment() error {
 	w := j.w
-	h := segmentHeader{replaced: w.head.number, first: w.number, state: j.state, before: w.table}
-	j.index, j.damage, j.noted, j.unknown = index{every: w.opts.piece(markBytes)}, newDamage(), nil, nil
-	j.seen = 0
-	return w.goOver(h, func() error {
+	h := segmentHeader{replaced: w.head.number, firstBatch: w.nextNumber, state: j.state, prevTable: w.table}
+	j.index, j.damage, j.writtenHoles, j.writtenUnknown = index{extentBytes: w.opts.stepBytes(extentBytes)}, newDamage(), nil, nil
+	j.damageSum = 0
+	return w.switchSegment(h, func() error {
 		err := j.carry()
 		if err == nil {
-			_, err = w.put(nil, j.state) // a seal
+			_, err = w.writeBatch(nil, j.state) // a sync marker
 		}
 		return err
 	})
 }
 
-// carry writes the own entries above the snapshot, in their highest ballot, and
-// what is known of damage there.
+// carry copies the entries above the snapshot, each in its highest ballot, and writes notices
+// for the damage there.
 func (j *InstallJob) carry() error {
-	d := j.source.damage
-	if err := j.notices(d); err != nil {
+	d := j.oldLog.damage
+	if err := j.carryDamage(d); err != nil {
 		return err
 	}
-	files := openFiles{d: j.source.d, dir: j.source.dir}
+	files := openFiles{d: j.oldLog.d, dir: j.oldLog.dir}
 	defer files.close()
-	for from := j.source.from; from <= j.last; from += maxReadEntries {
-		r := *j.source
-		r.from, r.through, r.maxBytes = from, j.last, carryAll
-		err := explained(r.locate(&files))
+	for from := j.oldLog.from; from <= j.last; from += maxReadEntries {
+		r := *j.oldLog
+		r.from, r.through, r.maxBytes = from, j.last, noByteLimit
+		err := explainIOError(r.locate(&files))
 		if errors.Is(err, ErrNotHeld) {
 			continue
 		}
 		if err == nil {
-			err = j.holes(r.damage.holes)
+			err = j.carryHoles(r.damage.holes)
 		}
 		if err == nil {
-			err = j.missing(r.damage) // this may be the first look at a segment
+			err = j.carryUnknown(r.damage) // this may be the first scan of a segment
 		}
 		if err != nil {
 			return err
 		}
-		if err := j.entries(&r, &files); err != nil {
+		if err := j.carryEntries(&r, &files); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// holes writes down which batches can't be read any more, nor what they held, as far as
-// that may have been above the snapshot.
-func (j *InstallJob) holes(all []hole) error {
+// carryHoles writes one notice for each hole that reaches above the snapshot.
+func (j *InstallJob) carryHoles(all []hole) error {
 	for _, h := range all {
-		if h.through <= j.snapshot || slices.Contains(j.noted, h) {
+		if h.through <= j.snapshot || slices.Contains(j.writtenHoles, h) {
 			continue
 		}
-		j.noted = append(j.noted, h)
-		if err := j.notice(core.Record{Kind: recordVanished, Instance: max(h.above, j.snapshot)}); err != nil {
+		j.writtenHoles = append(j.writtenHoles, h)
+		if err := j.writeNotice(core.Record{Kind: recordLostBatch, Instance: max(h.lostAbove, j.snapshot)}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// carryAll lets a read look at everything in its range.
-const carryAll = int(^uint(0) >> 1)
+// noByteLimit lets a read look at everything in its range.
+const noByteLimit = int(^uint(0) >> 1)
 
-// entries writes what a read has located, in batches.
-func (j *InstallJob) entries(r *ReadJob, files *openFiles) error {
+// carryEntries writes what a read has located, in batches.
+func (j *InstallJob) carryEntries(r *ReadJob, files *openFiles) error {
 	var recs []core.Record
 	bytes := 0
-	for k, at := range r.best {
-		if !at.gone && r.damage.serves(r.from+core.Instance(k), at) != nil {
+	for k, loc := range r.best {
+		if !loc.unreadable && r.damage.checkServable(r.from+core.Instance(k), loc) != nil {
 			continue // not held, or noted as gone
 		}
 		var b []byte
 		err := ErrDamaged
-		if !at.gone {
-			b, err = readBodyAt(files, at)
+		if !loc.unreadable {
+			b, err = readBodyAt(files, loc)
 		}
 		if errors.Is(err, ErrDamaged) {
-			if err := j.notice(core.Record{Kind: recordUnknown, Instance: at.entry.instance, Ballot: at.entry.ballot}); err != nil {
+			if err := j.writeNotice(core.Record{Kind: recordUnknown, Instance: loc.entry.instance, Ballot: loc.entry.ballot}); err != nil {
 				return err
 			}
 			continue
 		}
 		if err != nil {
-			return explained(err)
+			return explainIOError(err)
 		}
-		if len(recs) > 0 && (int64(bytes+len(b)) > j.w.opts.piece(carryBytes) || len(recs) == maxRecords) {
-			if err := j.put(recs); err != nil {
+		if len(recs) > 0 && (int64(bytes+len(b)) > j.w.opts.stepBytes(carryBytes) || len(recs) == maxRecords) {
+			if err := j.writeBatch(recs); err != nil {
 				return err
 			}
 			recs, bytes = recs[:0], 0
 		}
-		recs = append(recs, core.Record{Kind: core.RecordAccepted, Instance: at.entry.instance, Ballot: at.entry.ballot, Bytes: b})
+		recs = append(recs, core.Record{Kind: core.RecordAccepted, Instance: loc.entry.instance, Ballot: loc.entry.ballot, Bytes: b})
 		bytes += len(b)
 	}
 	if len(recs) == 0 {
 		return nil
 	}
-	return j.put(recs)
+	return j.writeBatch(recs)
 }
 
-func (j *InstallJob) put(recs []core.Record) error {
-	p, err := j.w.put(recs, j.state)
+func (j *InstallJob) writeBatch(recs []core.Record) error {
+	p, err := j.w.writeBatch(recs, j.state)
 	if err != nil {
 		return err
 	}
 	j.index.add(p)
 	for i := range recs {
-		j.damage.hold(recs[i].Instance, recs[i].Ballot)
+		j.damage.addIntact(recs[i].Instance, recs[i].Ballot)
 	}
 	return nil
 }
 
-// notices writes down which damage still matters.
-func (j *InstallJob) notices(d *damage) error {
-	if f := d.forgotten; f.is {
-		if err := j.notice(core.Record{Kind: core.RecordForgotten, Instance: f.above, Ballot: core.Ballot{Member: f.id}}); err != nil {
+// carryDamage writes notices for the damage that was known before the job, as far as the
+// snapshot doesn't cover it.
+func (j *InstallJob) carryDamage(d *damage) error {
+	if f := d.forgotten; f.present {
+		if err := j.writeNotice(core.Record{Kind: core.RecordForgotten, Instance: f.lostAbove, Ballot: core.Ballot{Member: f.maxVoidID}}); err != nil {
 			return err
 		}
 	}
-	if d.lost {
-		if err := j.notice(core.Record{Kind: recordVanished, Instance: max(d.above, j.snapshot)}); err != nil {
+	if d.batchLost {
+		if err := j.writeNotice(core.Record{Kind: recordLostBatch, Instance: max(d.lostAbove, j.snapshot)}); err != nil {
 			return err
 		}
 	}
-	return j.missing(d)
+	return j.carryUnknown(d)
 }
 
-// missing writes down which entries are known to be gone, each once.
-func (j *InstallJob) missing(d *damage) error {
-	for _, u := range d.known() {
-		if u.Instance <= j.snapshot || slices.Contains(j.unknown, u) {
+// carryUnknown writes one notice for each unreadable entry above the snapshot.
+func (j *InstallJob) carryUnknown(d *damage) error {
+	for _, u := range d.sortedUnknown() {
+		if u.Instance <= j.snapshot || slices.Contains(j.writtenUnknown, u) {
 			continue
 		}
-		j.unknown = append(j.unknown, u)
-		if err := j.notice(core.Record{Kind: recordUnknown, Instance: u.Instance, Ballot: u.Ballot}); err != nil {
+		j.writtenUnknown = append(j.writtenUnknown, u)
+		if err := j.writeNotice(core.Record{Kind: recordUnknown, Instance: u.Instance, Ballot: u.Ballot}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (j *InstallJob) notice(r core.Record) error {
-	if _, err := j.w.put([]core.Record{r}, j.state); err != nil {
+func (j *InstallJob) writeNotice(r core.Record) error {
+	if _, err := j.w.writeBatch([]core.Record{r}, j.state); err != nil {
 		return err
 	}
-	if tellsDamage(j.w.table) {
-		j.seen = marked(j.seen, j.w.number-1)
+	if hasDamageNotice(j.w.table) {
+		j.damageSum = addDamage(j.damageSum, j.w.nextNumber-1)
 	}
-	switch at := (place{j.w.head.number, j.w.end}); r.Kind {
+	switch addr := (address{j.w.head.number, j.w.end}); r.Kind {
 	case core.RecordForgotten:
-		j.damage.forget(r.Instance, r.Ballot.Member, at)
-	case recordVanished:
-		j.damage.lose(r.Instance, at)
+		j.damage.addForgotten(r.Instance, r.Ballot.Member, addr)
+	case recordLostBatch:
+		j.damage.addLostBatch(r.Instance, addr)
 	default:
-		j.damage.miss(r.Instance, r.Ballot, j.state.Commit)
+		j.damage.addUnknown(r.Instance, r.Ballot, j.state.Commit)
 	}
 	return nil
 }
@@ -233,25 +233,25 @@ func (l *Log) FinishInstall(j *InstallJob) error {
 		assertf("an install job came back that isn't out, or didn't run")
 	}
 	l.installing = nil
-	l.takeWriter()
-	if j.gaveUp {
-		l.space.reserve = false
+	l.reclaimWriter()
+	if j.releasedReserve {
+		l.space.hasReserve = false
 	}
-	if noSpace(j.err) {
-		l.space.ranOut()
+	if isNoSpace(j.err) {
+		l.space.writeFailed()
 		return fmt.Errorf("%w: %w", ErrNoSpace, j.err)
 	}
 	if j.err != nil {
 		l.failed = true
 		return j.err
 	}
-	l.space.foundRoom(j.gaveUp, l.opts.Reserve)
+	l.space.writeSucceeded(j.releasedReserve, l.opts.Reserve)
 	for i := range l.segments {
-		l.segments[i].dead = true
+		l.segments[i].superseded = true
 	}
-	l.segments = append(l.segments, segment{number: l.w.head.number, salt: l.w.head.salt, begin: l.w.start,
-		end: l.w.end, bytes: max(l.w.end, l.w.allocated), content: l.w.holds})
-	l.index, l.damage, l.seen, l.sealed = j.index, j.damage, j.seen, true
-	l.findFirst()
+	l.segments = append(l.segments, segment{number: l.w.head.number, salt: l.w.head.salt, batchesOffset: l.w.batchesOffset,
+		end: l.w.end, bytes: max(l.w.end, l.w.allocated), summary: l.w.summary})
+	l.index, l.damage, l.damageSum, l.endsWithMarker = j.index, j.damage, j.damageSum, true
+	l.updateRange()
 	return nil
 }

@@ -98,9 +98,9 @@ func TestInstallNotesHeadersThatRottedSinceTheOpen(t *testing.T) {
 	}
 }
 
-// TestInstallEndsWithASeal: what it carried over is known by name when it is damaged, though
+// TestInstallEndsWithASyncMarker: what it carried over is known by name when it is damaged, though
 // nothing was written since.
-func TestInstallEndsWithASeal(t *testing.T) {
+func TestInstallEndsWithASyncMarker(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, options(), 4)
 	j := l.NextInstall(2, nil)
@@ -114,10 +114,10 @@ func TestInstallEndsWithASeal(t *testing.T) {
 	require.Equal(t, []core.Unknown{{Instance: 3, Ballot: b}, {Instance: 4, Ballot: b}}, opened.Restored.Unknown)
 }
 
-// TestInstallSaysNothingThatStillWaits: the state of an append that goes behind the
+// TestInstallWritesNoStateOfQueuedAppends: the state of an append that goes behind the
 // snapshot's segment does so too, for power may fail before it is durable. Else an entry
 // would be chosen that nobody holds.
-func TestInstallSaysNothingThatStillWaits(t *testing.T) {
+func TestInstallWritesNoStateOfQueuedAppends(t *testing.T) {
 	l := filled(t, simdisk.NewMem(0), options(), 4)
 	before, after := l.state, promised(2, 5)
 	after.LongestLease = 9
@@ -144,9 +144,9 @@ func TestInstallCarriesAnyNumberOfEntries(t *testing.T) {
 	}
 }
 
-// TestInstallNoticesWhatItIsTheFirstToMiss: a start doesn't look into segments below its
+// TestInstallWritesNoticesForDamageThatItFinds: a start doesn't look into segments below its
 // checkpoint. If a snapshot of less takes the place of that, damage there counts.
-func TestInstallNoticesWhatItIsTheFirstToMiss(t *testing.T) {
+func TestInstallWritesNoticesForDamageThatItFinds(t *testing.T) {
 	d, o := simdisk.NewMem(0), plain()
 	l := filled(t, d, o, 14) // segments of 1-3, 4-6, 7-9, 10-12, 13-14
 	require.NoError(t, l.Close())

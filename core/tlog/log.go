@@ -44,17 +44,18 @@ type Options struct {
 	// so before the process ended (NextInstall), what it holds through Checkpoint may
 	// be other than what was chosen, and is void.
 	Installed bool
-	// Setting is the checkpoint's (setting.go).
+	// Setting is the checkpoint's setting (checkpoint.go).
 	Setting []byte
-	// Owner is the incarnation of the log beside which the checkpoint was written. If that is
-	// another, Keep is asked, with this log's cluster (zero: none yet), whether the checkpoint may
-	// count as a snapshot; its error ends the open (beside.go). Nil: the checkpoint is this log's.
+	// Owner is the incarnation of the log beside which the checkpoint was written. If that was
+	// another log, Open calls Keep with this log's cluster (zero: none yet) to ask whether the
+	// checkpoint may count as a snapshot, and fails with Keep's error (checkpoint.go). If Keep is
+	// nil, the checkpoint is taken to be this log's.
 	Owner core.Incarnation
 	Keep  func(cluster core.Incarnation) error
 	// Compress lets NextUpkeep compress older segments.
 	Compress bool
-	// Reserve is the size of a file that is given up when the disk is full, so that
-	// a start, promises and votes still find room; bytes, 0: none.
+	// Reserve is the size of a file that is removed when the disk is full, so that
+	// a start, promises and votes still find space; bytes, 0: none.
 	Reserve int64
 }
 
@@ -72,12 +73,13 @@ func (o *Options) complete() error {
 	return nil
 }
 
-// piece is how much of a segment is handled at a time: most, or an eighth of a small
-// one. So whatever happens between two pieces happens with segments of any size.
-func (o *Options) piece(most int64) int64 { return min(most, o.SegmentBytes/8) }
+// stepBytes returns how many bytes to handle in one step: limit, or an eighth of a segment if
+// that is less. So small segments, as in tests, are handled in several steps too.
+func (o *Options) stepBytes(limit int64) int64 { return min(limit, o.SegmentBytes/8) }
 
-// Piece tells the users of the log the same.
-func (l *Log) Piece(most int) int { return int(l.opts.piece(int64(most))) }
+// Piece returns limit, or an eighth of a segment if that is less. Callers size their own steps
+// by it.
+func (l *Log) Piece(limit int) int { return int(l.opts.stepBytes(int64(limit))) }
 
 // Opened is what Open found.
 type Opened struct {
@@ -112,15 +114,15 @@ type Log struct {
 	incarnation core.Incarnation
 	w           *writer
 
-	queue      queue
-	job        SyncJob
-	installing *InstallJob
-	out        bool           // job or installing has the writer
-	state      core.HardState // of the newest append
-	durable    core.Position
-	sealed     bool // the newest batch is a seal, or there is none
-	repeats    bool // the newest header says that promises are forgotten, so the notice may go
-	failed     bool // a sync failed: there will be no more
+	queue              queue
+	job                SyncJob
+	installing         *InstallJob
+	writerLent         bool           // job or installing is in flight and owns w
+	state              core.HardState // of the newest append
+	durable            core.Position
+	endsWithMarker     bool // the newest batch is a sync marker, or there is none
+	headerHasForgotten bool // the newest header repeats the notice of forgotten promises
+	failed             bool // a sync failed: there will be no more
 
 	cache       cache
 	index       index
@@ -128,16 +130,16 @@ type Log struct {
 	first, last core.Instance
 	base        core.Instance // what is below is void
 
-	batches  uint64    // made durable by this process
-	written  int64     // bytes of these
-	segments []segment // oldest first; the last one is being written
-	upkeep   upkeep
-	space    space
-	found    []string // damage that reads have met
-	hurt     []string // damage for which the node has no vote
-	seen     uint64   // sum of the damage that is known, see marked
-	spare    []byte   // for the next read to read into
-	front    []byte   // for the start: small files and first pages are read into it
+	batches     uint64    // made durable by this process
+	written     int64     // bytes of these
+	segments    []segment // oldest first; the last one is being written
+	upkeep      upkeep
+	space       space
+	readDamage  []string // describes the damage that reads have found
+	startDamage []string // describes the damage that keeps the node from voting
+	damageSum   uint64   // of all known damage; see addDamage
+	readBuf     []byte   // lent to the next ReadJob
+	headerBuf   []byte   // during Open only, for small files and headers
 }
 
 // First returns the lowest instance of the accepted entries held; 0: none.
@@ -160,7 +162,7 @@ func (l *Log) Append(recs []core.Record, state core.HardState, pos core.Position
 	}
 	l.state = state
 	l.queue.add(recs, state, pos)
-	l.signHealed(l.queue.recs[len(l.queue.recs)-len(recs):])
+	l.stampHealed(l.queue.recs[len(l.queue.recs)-len(recs):])
 	for i := range recs {
 		r := &recs[i]
 		if r.Kind != core.RecordAccepted {
@@ -178,17 +180,18 @@ func (l *Log) Append(recs []core.Record, state core.HardState, pos core.Position
 	l.cache.trim(l.opts.CacheBytes, l.durable)
 }
 
-// signHealed says which damage has ended: the log finds out what is newer.
-func (l *Log) signHealed(recs []core.Record) {
+// stampHealed puts the damage sum into each RecordHealed, so that the record doesn't heal damage
+// that happens later.
+func (l *Log) stampHealed(recs []core.Record) {
 	for i := range recs {
 		if recs[i].Kind == core.RecordHealed {
-			recs[i].Ballot = core.Ballot{Round: l.seen}
+			recs[i].Ballot = core.Ballot{Round: l.damageSum}
 		}
 	}
 }
 
-// Unwritten is how many bytes of memory the records take, about, that were appended and
-// are not durable.
+// Unwritten returns about how many bytes of memory the records take that are appended and not
+// yet durable.
 func (l *Log) Unwritten() int { return int(l.queue.bytes) }
 
 // Written is how many bytes of batches this process has made durable.
@@ -201,7 +204,7 @@ func (l *Log) Cached(from, through core.Instance, maxBytes int) []core.Entry {
 	if from < l.base {
 		return nil
 	}
-	return l.cache.run(from, through, maxBytes)
+	return l.cache.entries(from, through, maxBytes)
 }
 
 // Close gives up the files and the lock. Nothing is written: what was appended

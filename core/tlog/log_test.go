@@ -127,7 +127,7 @@ func TestBatchesHoldAtMost128Records(t *testing.T) {
 	require.Equal(t, []int{128, 256, 290}, commits, "a commit index rests on what is in the log already")
 }
 
-func TestCommitIndexNeverRestsOnWhatWaits(t *testing.T) {
+func TestCommitIndexNeverCoversQueuedEntries(t *testing.T) {
 	var q queue
 	recs := make([]core.Record, 0, 200)
 	for i := 1; i <= 100; i++ {
@@ -153,7 +153,7 @@ func TestCommitIndexNeverRestsOnWhatWaits(t *testing.T) {
 }
 
 // A node that starts with a commit index above a setting must know the setting.
-func TestCommitIndexNeverRestsOnASettingThatWaits(t *testing.T) {
+func TestCommitIndexNeverCoversAQueuedSetting(t *testing.T) {
 	var q queue
 	q.add([]core.Record{accepted(1, 1, "a"), accepted(2, 1, "b"), {Kind: core.RecordSetting, Bytes: []byte("s")}}, promised(1, 2), 1)
 	for _, want := range []core.Instance{0, 0, 2} {
@@ -212,10 +212,10 @@ func TestHighestBallotPerInstanceCounts(t *testing.T) {
 	require.Equal(t, []core.Instance{1, 3, 1, 3}, []core.Instance{opened.First, opened.Last, l.First(), l.Last()})
 }
 
-func TestSeals(t *testing.T) {
+func TestSyncMarkerIsWrittenOnceWhenIdle(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
-	require.Nil(t, l.NextSeal(), "nothing to seal")
+	require.Nil(t, l.NextSeal(), "nothing was written")
 	l.Append([]core.Record{accepted(1, 1, "a")}, promised(1, 0), 1)
 	require.Nil(t, l.NextSeal(), "something waits")
 	syncAll(t, l)
@@ -226,9 +226,9 @@ func TestSeals(t *testing.T) {
 	p, err := l.FinishSync(j)
 	require.NoError(t, err)
 	require.Equal(t, core.Position(1), p)
-	require.Nil(t, l.NextSeal(), "sealed")
+	require.Nil(t, l.NextSeal(), "the marker is there")
 	appendSync(t, l, 2, promised(2, 0))
-	require.NotNil(t, l.NextSeal(), "a promise wants a seal as well")
+	require.NotNil(t, l.NextSeal(), "a promise wants a sync marker as well")
 }
 
 func TestRollsBySizeAndByEntries(t *testing.T) {
@@ -287,7 +287,7 @@ func TestRestartLoopsDontGrowTheLog(t *testing.T) {
 	}
 }
 
-func TestFailedSyncIsTheEnd(t *testing.T) {
+func TestFailedSyncIsFinal(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
 	appendSync(t, l, 1, promised(1, 0))
@@ -378,7 +378,7 @@ func TestReadRunsAreWhole(t *testing.T) {
 		}
 	}
 	require.Less(t, reads, 20)
-	require.Less(t, len(l.index.marks), 60)
+	require.Less(t, len(l.index.extents), 60)
 }
 
 func TestOneProcessAtATime(t *testing.T) {
@@ -416,7 +416,7 @@ func TestReadsDontServeWhatWasReplacedMeanwhile(t *testing.T) {
 
 // A run that begins on disk goes on into an instance that was replaced in memory
 // and waits for its sync: it must not serve what is on disk there.
-func TestReadRunsIntoWhatWaitsForItsSync(t *testing.T) {
+func TestReadContinuesIntoQueuedEntries(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
 	appendSync(t, l, 1, promised(1, 2), accepted(1, 1, "a"), accepted(2, 1, "b"), accepted(3, 1, "old"))

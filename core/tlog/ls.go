@@ -52,7 +52,7 @@ func Ls(d disk.Disk, dir string) ([]SegmentInfo, error) {
 	return list, nil
 }
 
-// inspection is a look at a log from outside.
+// inspection is what Ls and Verify know of a log directory, which they read without its lock.
 type inspection struct {
 	d       disk.Disk
 	dir     string
@@ -77,13 +77,13 @@ func newInspection(d disk.Disk, dir string) (*inspection, error) {
 		in.id = nil // Verify says so
 		return in, nil
 	}
-	mark, err := readBaseMark(d, dir, in.id.incarnation)
+	m, err := readManifest(d, dir, in.id.incarnation)
 	if err != nil && !errors.Is(err, disk.ErrIO) {
 		return nil, err
 	}
 	oldest := uint64(1)
-	if mark != nil {
-		oldest = max(oldest, mark.oldest)
+	if m != nil {
+		oldest = max(oldest, m.oldest)
 	}
 	for n := in.id.newest; n >= oldest; {
 		in.chain = append(in.chain, n)
@@ -101,7 +101,7 @@ func newInspection(d disk.Disk, dir string) (*inspection, error) {
 
 // headerOf returns the header of a segment; nil if it can't be read.
 func headerOf(d disk.Disk, dir string, number uint64) *segmentHeader {
-	f, err := openSource(d, dir, number)
+	f, err := openSegmentFile(d, dir, number)
 	if err != nil {
 		return nil
 	}
@@ -117,7 +117,7 @@ func headerOf(d disk.Disk, dir string, number uint64) *segmentHeader {
 // the segment is in its Damage; an error is the disk's, or says that it is gone.
 func (in *inspection) segment(number uint64, bodies bool) (*SegmentInfo, error) {
 	s := &SegmentInfo{Name: segmentName(number), Number: number, Kind: "tlog", Counts: slices.Contains(in.chain, number)}
-	f, err := openSource(in.d, in.dir, number)
+	f, err := openSegmentFile(in.d, in.dir, number)
 	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrNewer) {
 		s.Name, s.Kind = compressedName(number), "tlx"
 		s.Damage = append(s.Damage, err.Error())
@@ -127,11 +127,11 @@ func (in *inspection) segment(number uint64, bodies bool) (*SegmentInfo, error) 
 		return nil, err
 	}
 	defer closeQuietly(f)
-	return s, s.describe(f, in.follower(number), bodies)
+	return s, s.describe(f, in.successor(number), bodies)
 }
 
-// describe fills in what a segment's file holds; next is the header of its follower.
-func (s *SegmentInfo) describe(f *openedSource, next *segmentHeader, bodies bool) error {
+// describe fills in what a segment's file holds; next is the header of its successor.
+func (s *SegmentInfo) describe(f *segmentFile, next *segmentHeader, bodies bool) error {
 	s.Name, s.Bytes = f.name, f.bytes
 	if f.tlx {
 		s.Kind = "tlx"
@@ -152,26 +152,26 @@ func (s *SegmentInfo) describe(f *openedSource, next *segmentHeader, bodies bool
 	s.Follows, s.Replaces, s.Base = head.prev, head.replaced, max(head.base, 1)
 	s.Damage = append(s.Damage, head.damage...)
 	l := &lister{info: s}
-	if err := walkOver(pg, head, next, l, bodies); err != nil {
+	if err := walkSegment(pg, head, next, l, bodies); err != nil {
 		return err
 	}
-	if next != nil && l.last == next.prevLast && !slices.Equal(l.table, next.before) {
+	if next != nil && l.last == next.prevLast && !slices.Equal(l.table, next.prevTable) {
 		l.damage("the header of %s names other records than batch %d has", segmentName(next.number), l.last)
 	}
-	s.Sealed = l.empty || next != nil || head.carried >= l.last
-	if c, ok := f.source.(*compressed); ok {
+	s.Sealed = l.empty || next != nil || head.lastCarried >= l.last
+	if c, ok := f.segmentReader.(*compressedReader); ok {
 		s.Damage = append(s.Damage, c.damage...)
 	}
 	return nil
 }
 
-// follower returns the header of the segment that follows one: among several, of which
+// successor returns the header of the segment that follows one: among several, of which
 // each replaced the one before, the one that counts. It is nil where none can be read.
-func (in *inspection) follower(number uint64) *segmentHeader {
+func (in *inspection) successor(number uint64) *segmentHeader {
 	if k := slices.Index(in.chain, number); k > 0 {
 		return headerOf(in.d, in.dir, in.chain[k-1])
 	}
-	return followerOf(in.d, in.dir, number)
+	return successorOf(in.d, in.dir, number)
 }
 
 // lister is a visitor that adds up what a segment holds.
@@ -182,8 +182,8 @@ type lister struct {
 	table []tableEntry
 }
 
-// kept implements visitor.
-func (l *lister) kept(_ *scanner, f found, bad []int, padding bool) error {
+// onBatch implements visitor.
+func (l *lister) onBatch(_ *scanner, f region, bad []int, padding bool) error {
 	s := l.info
 	s.Batches++
 	for i := range f.head.table {
@@ -209,20 +209,20 @@ func (l *lister) damage(format string, args ...any) {
 	l.info.Damage = append(l.info.Damage, fmt.Sprintf(format, args...))
 }
 
-// gone implements visitor.
-func (l *lister) gone(number uint64, table []tableEntry) error {
+// onUnreadable implements visitor.
+func (l *lister) onUnreadable(number uint64, table []tableEntry) error {
 	l.damage("batch %d can't be read; its %d records are known from the next header", number, len(table))
 	return nil
 }
 
-// vanished implements visitor.
-func (l *lister) vanished(number uint64) error {
+// onLost implements visitor.
+func (l *lister) onLost(number uint64) error {
 	l.damage("batch %d can't be read, nor what it held", number)
 	return nil
 }
 
-// torn implements visitor: it was never acknowledged, or is being written just now.
-func (l *lister) torn(number uint64, off int64) error {
+// onTorn implements visitor: it was never acknowledged, or is being written just now.
+func (l *lister) onTorn(number uint64, off int64) error {
 	l.info.torn = fmt.Sprintf("batch %d at offset %d", number, off)
 	return nil
 }

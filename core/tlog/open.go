@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Open takes the log in o.Dir for this process, judges what is there, writes the
+// Open takes the log in o.Dir for this process, recovers it, writes the
 // newest segment anew (what was read back may never have reached the platter),
 // makes that durable, and only then returns what the node may build on. It makes
 // a new log where there is none. All its I/O happens before it returns.
@@ -26,16 +26,16 @@ func Open(d disk.Disk, o Options) (*Log, *Opened, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	l := &Log{d: d, opts: o, unlock: unlock, sealed: true, front: make([]byte, baseFile),
-		index: index{every: o.piece(markBytes)}}
+	l := &Log{d: d, opts: o, unlock: unlock, endsWithMarker: true, headerBuf: make([]byte, baseFileBytes),
+		index: index{extentBytes: o.stepBytes(extentBytes)}}
 	opened, err := l.open()
-	l.front = nil
+	l.headerBuf = nil
 	if err != nil {
 		if l.w != nil && l.w.file != nil {
 			closeQuietly(l.w.file)
 		}
 		_ = unlock.Unlock() // the first error is the one to tell
-		return nil, nil, explained(err)
+		return nil, nil, explainIOError(err)
 	}
 	return l, opened, nil
 }
@@ -45,16 +45,16 @@ func (l *Log) open() (*Opened, error) {
 	if err != nil {
 		return nil, err
 	}
-	id, a, err := l.identity(names)
+	id, r, err := l.loadID(names)
 	if err != nil {
 		return nil, err
 	}
-	if err := l.settleIdentity(id, names); err != nil {
+	if err := l.syncID(id, names); err != nil {
 		return nil, err
 	}
-	chain := &segmentChain{d: l.d, dir: l.opts.Dir, id: id, front: l.front}
+	chain := &segmentChain{d: l.d, dir: l.opts.Dir, id: id, headerBuf: l.headerBuf}
 	defer chain.close()
-	opened, err := l.recover(chain, a, names)
+	opened, err := l.recover(chain, r, names)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func (l *Log) open() (*Opened, error) {
 			return nil, err
 		}
 	}
-	if err := l.goOn(chain, a, names); err != nil {
+	if err := l.startWriting(chain, r, names); err != nil {
 		return nil, err
 	}
 	if opened.Restored.Entries, err = l.entriesAbove(opened.Restored.Commit); err != nil {
@@ -73,110 +73,111 @@ func (l *Log) open() (*Opened, error) {
 	if err != nil {
 		return nil, err
 	}
-	opened.Report = append(a.report, strays...)
+	opened.Report = append(r.report, strays...)
 	return opened, nil
 }
 
-// recover reads what there is and judges it. It writes nothing.
-func (l *Log) recover(chain *segmentChain, a *account, names []string) (*Opened, error) {
+// recover reads what there is and classifies it. It writes nothing.
+func (l *Log) recover(chain *segmentChain, r *recovery, names []string) (*Opened, error) {
 	var err error
-	if chain.mark, err = readBaseMarkInto(l.front, l.d, l.opts.Dir, chain.id.incarnation); err != nil && !errors.Is(err, disk.ErrIO) {
+	if chain.manifest, err = readManifestInto(l.headerBuf, l.d, l.opts.Dir, chain.id.incarnation); err != nil && !errors.Is(err, disk.ErrIO) {
 		return nil, err
 	}
-	if err := chain.gather(names); err != nil {
+	if err := chain.openAll(names); err != nil {
 		return nil, err
 	}
-	a.base = chain.base()
-	if err := chain.visit(a, &l.index, l.opts.Checkpoint); err != nil {
+	r.base = chain.base()
+	if err := chain.visit(r, &l.index, l.opts.Checkpoint); err != nil {
 		return nil, err
 	}
-	kept, err := l.keeps(chain.id, a)
+	kept, err := l.keepsForeignStore(chain.id, r)
 	if err != nil {
 		return nil, err
 	}
-	ahead := a.meet(l.opts.Checkpoint, l.opts.Installed || kept)
-	if why := l.obsolete(a, ahead); why != "" {
-		l.renew(chain, a, why)
-		return l.recover(chain, a, names)
+	ahead := r.reconcile(l.opts.Checkpoint, l.opts.Installed || kept)
+	if why := l.whyObsolete(r, ahead); why != "" {
+		l.renew(chain, r, why)
+		return l.recover(chain, r, names)
 	}
-	return l.conclude(chain, a, ahead, kept)
+	return l.finishRecovery(chain, r, ahead, kept)
 }
 
-// conclude returns what the log and the checkpoint come to.
-func (l *Log) conclude(chain *segmentChain, a *account, ahead, kept bool) (*Opened, error) {
+// finishRecovery combines the recovered state with the checkpoint, and sets up the Log from the
+// result.
+func (l *Log) finishRecovery(chain *segmentChain, r *recovery, ahead, kept bool) (*Opened, error) {
 	var checkpoint core.Instance
 	if !ahead { // else it says nothing about this log
-		checkpoint, a.setting = l.opts.Checkpoint, laterSetting(a.setting, l.opts.Setting)
+		checkpoint, r.setting = l.opts.Checkpoint, laterSetting(r.setting, l.opts.Setting)
 	}
-	restored, err := a.finish(checkpoint)
+	restored, err := r.finish(checkpoint)
 	if err != nil {
 		return nil, err
 	}
-	l.damage, l.base, l.first, l.last, l.state = a.damage, a.base, a.first, a.last, restored.HardState
-	l.segments, l.incarnation = a.segments, chain.id.incarnation
-	if err := l.mendSetting(chain, a, checkpoint); err != nil {
+	l.damage, l.base, l.first, l.last, l.state = r.damage, r.base, r.first, r.last, restored.HardState
+	l.segments, l.incarnation = r.segments, chain.id.incarnation
+	if err := l.repairSetting(chain, r, checkpoint); err != nil {
 		return nil, err
 	}
-	restored.Setting = a.setting
-	if l.hurt = a.damage.describe(max(a.base-1, checkpoint)); len(l.hurt) > 0 {
-		a.say("%s: this node votes again when it has learned what was chosen", strings.Join(l.hurt, ", "))
+	restored.Setting = r.setting
+	if l.startDamage = r.damage.describe(max(r.base-1, checkpoint)); len(l.startDamage) > 0 {
+		r.reportf("%s: this node votes again when it has learned what was chosen", strings.Join(l.startDamage, ", "))
 	}
-	return &Opened{Incarnation: chain.id.incarnation, Restored: restored, First: a.first, Last: a.last, Base: a.base,
-		Settings: restored.Setting, Ahead: ahead, Kept: kept, Report: a.report}, nil
+	return &Opened{Incarnation: chain.id.incarnation, Restored: restored, First: r.first, Last: r.last, Base: r.base,
+		Settings: restored.Setting, Ahead: ahead, Kept: kept, Report: r.report}, nil
 }
 
-// goOn writes the newest segment anew and takes over what was found. On a full
-// disk it makes room and tries once more.
-func (l *Log) goOn(chain *segmentChain, a *account, names []string) error {
-	if err := l.findSpace(names); err != nil {
+// startWriting sets up the writer and replaces the newest segment. On a full disk it frees space
+// and tries once more.
+func (l *Log) startWriting(chain *segmentChain, r *recovery, names []string) error {
+	if err := l.findZeroFiles(names); err != nil {
 		return err
 	}
 	index, damage := l.index, l.damage.clone()
-	l.w = l.newWriter(chain, a)
-	l.seen = a.before
-	err := l.replace(chain, l.state)
-	if noSpace(err) {
-		if err := l.makeRoom(chain, names); err != nil {
+	l.w = l.newWriter(chain, r)
+	l.damageSum = r.olderDamageSum
+	err := l.replaceNewest(chain, l.state)
+	if isNoSpace(err) {
+		if err := l.freeSpace(chain, names); err != nil {
 			return err
 		}
-		a.say("the disk is full: gave up the reserve to go on")
+		r.reportf("the disk is full: gave up the reserve to go on")
 		l.index, l.damage = index, damage
-		l.w = l.newWriter(chain, a)
-		l.seen = a.before
-		err = l.replace(chain, l.state)
+		l.w = l.newWriter(chain, r)
+		l.damageSum = r.olderDamageSum
+		err = l.replaceNewest(chain, l.state)
 	}
 	if err != nil {
 		return err
 	}
-	s := segment{number: l.w.head.number, salt: l.w.head.salt, begin: l.w.start, end: l.w.end,
-		bytes: max(l.w.end, l.w.allocated), content: l.w.holds}
+	s := segment{number: l.w.head.number, salt: l.w.head.salt, batchesOffset: l.w.batchesOffset, end: l.w.end,
+		bytes: max(l.w.end, l.w.allocated), summary: l.w.summary}
 	l.segments = append(l.segments[:len(chain.kept()):len(chain.kept())], s)
-	l.takeWriter()
-	return l.prepareBaseMark(names)
+	l.reclaimWriter()
+	return l.prepareManifest(names)
 }
 
 // newWriter returns a writer that begins the next segment.
-func (l *Log) newWriter(chain *segmentChain, a *account) *writer {
-	w := &writer{d: l.d, opts: &l.opts, id: *chain.id, genesis: a.genesis, adopted: a.adopted, setting: a.setting,
-		base: a.base, oldest: chain.id.newest + 1, ahead: l.space.ahead, forgotten: a.damage.forgotten}
+func (l *Log) newWriter(chain *segmentChain, r *recovery) *writer {
+	w := &writer{d: l.d, opts: &l.opts, id: *chain.id, genesis: r.genesis, adopted: r.adopted, setting: r.setting,
+		base: r.base, oldest: chain.id.newest + 1, hasAhead: l.space.hasAhead, forgotten: r.damage.forgotten}
 	if kept := chain.kept(); len(kept) > 0 {
 		w.oldest = kept[0].head.number
 	}
 	return w
 }
 
-// identity reads the file ID, or makes one up where there is no log yet.
-func (l *Log) identity(names []string) (*idFile, *account, error) {
-	a := &account{damage: newDamage(), name: l.opts.Dir}
-	id, damage, err := readIDInto(l.front, l.d, l.opts.Dir)
+// loadID reads the file ID, or makes one up where there is no log yet.
+func (l *Log) loadID(names []string) (*idFile, *recovery, error) {
+	r := &recovery{damage: newDamage(), name: l.opts.Dir}
+	id, damage, err := readIDInto(l.headerBuf, l.d, l.opts.Dir)
 	switch {
 	case errors.Is(err, disk.ErrNotExist):
 		if err := refuseOrphans(l.d, l.opts.Dir, names); err != nil {
 			return nil, nil, err
 		}
 		id = l.newID()
-		a.say("made a new log, incarnation %v", id.incarnation)
-		return id, a, nil
+		r.reportf("made a new log, incarnation %v", id.incarnation)
+		return id, r, nil
 	case err != nil:
 		return nil, nil, err
 	case id.cluster != l.opts.ClusterID:
@@ -187,9 +188,9 @@ func (l *Log) identity(names []string) (*idFile, *account, error) {
 			join(l.opts.Dir, idName), id.node, l.opts.Node)
 	}
 	if damage != "" {
-		a.say("damaged: %s", damage)
+		r.reportf("damaged: %s", damage)
 	}
-	return id, a, nil
+	return id, r, nil
 }
 
 // newID makes up the identity of a new log.
@@ -202,9 +203,9 @@ func (l *Log) newID() *idFile {
 	return id
 }
 
-// settleIdentity makes the file ID durable. A new one is made before the first
+// syncID makes the file ID durable. A new one is made before the first
 // segment: so a segment without an ID has lost it.
-func (l *Log) settleIdentity(id *idFile, names []string) error {
+func (l *Log) syncID(id *idFile, names []string) error {
 	if !slices.Contains(names, idName) {
 		return writeID(l.d, l.opts.Dir, id)
 	}
@@ -220,7 +221,7 @@ func refuseOrphans(d disk.Disk, dir string, names []string) error {
 		if name == compressedTemp || !slices.Contains([]string{"tlog", "tlx", "tlf", "tlc", "tls"}, ext) {
 			continue
 		}
-		if ours, err := beginsLikeOurs(d, join(dir, name)); err != nil {
+		if ours, err := hasOurMagic(d, join(dir, name)); err != nil {
 			return err
 		} else if !ours {
 			return foreignf("%s is not of this software, most likely of the OCaml Arakoon; point tlog_dir at an empty directory, and take its entries over (docs/operations.md)", join(dir, name))
@@ -231,8 +232,8 @@ func refuseOrphans(d disk.Disk, dir string, names []string) error {
 	return nil
 }
 
-// beginsLikeOurs tells our files from others, which are left alone; it reads twice if need be.
-func beginsLikeOurs(d disk.Disk, path string) (ours bool, err error) {
+// hasOurMagic tells our files from others, which are left alone; it reads twice if need be.
+func hasOurMagic(d disk.Disk, path string) (ours bool, err error) {
 	f, err := d.Open(path)
 	if err != nil {
 		return false, err
@@ -249,41 +250,41 @@ func beginsLikeOurs(d disk.Disk, path string) (ours bool, err error) {
 	return ours, err
 }
 
-// replace writes the newest segment anew as the next one and makes that the
-// newest. Then everything that this open has read is durable.
-func (l *Log) replace(chain *segmentChain, state core.HardState) error {
-	h := segmentHeader{first: 1, state: state}
+// replaceNewest carries the newest segment into a new one and publishes that. Afterwards
+// everything that this open has read is durable.
+func (l *Log) replaceNewest(chain *segmentChain, state core.HardState) error {
+	h := segmentHeader{firstBatch: 1, state: state}
 	newest := chain.newest()
 	if newest != nil {
-		h.prev, h.prevLast, h.replaced, h.first = newest.head.prev, newest.head.prevLast, newest.head.number, newest.head.first
-		h.before = newest.head.before
-		h.holds = newest.head.holds
-		if n := len(l.segments); n > 1 { // it may be of a version that doesn't say so
-			h.holds = l.segments[n-2].content
+		h.prev, h.prevLast, h.replaced, h.firstBatch = newest.head.prev, newest.head.prevLast, newest.head.number, newest.head.firstBatch
+		h.prevTable = newest.head.prevTable
+		h.prevSummary = newest.head.prevSummary
+		if n := len(l.segments); n > 1 { // a header of version 1 has no summary
+			h.prevSummary = l.segments[n-2].summary
 		}
 		h.state.Commit = min(state.Commit, newest.head.state.Commit)
-		l.w.chain = newest.head.chain
+		l.w.prevCRC = newest.head.prevCRC
 	}
-	if err := l.w.begin(h); err != nil {
+	if err := l.w.beginSegment(h); err != nil {
 		return err
 	}
-	carried := h.first - 1
+	carried := h.firstBatch - 1
 	if newest != nil {
-		c := carrier{w: l.w, index: &l.index, damage: l.damage, state: state, commit: h.state.Commit, from: l.seen, seen: l.seen}
-		again := sight{visitor: &c}
-		if err := walk(newest.pager, newest.head, chain.follower, &again); err != nil {
+		c := carrier{w: l.w, index: &l.index, damage: l.damage, state: state, commit: h.state.Commit, oldDamageSum: l.damageSum, newDamageSum: l.damageSum}
+		again := fingerprinter{visitor: &c}
+		if err := walk(newest.pager, newest.head, chain.successor, &again); err != nil {
 			return err
 		}
-		if again.sum != chain.seen {
-			return differ(newest.head.number)
+		if again.sum != chain.fingerprint {
+			return unstableReadError(newest.head.number)
 		}
 		if err := c.flush(); err != nil {
 			return err
 		}
-		l.seen = c.seen
-		if carried = l.w.number - 1; carried >= h.first || l.w.state != state {
-			// A seal, which also says what only the end of the old segment did.
-			if _, err := l.w.put(nil, state); err != nil {
+		l.damageSum = c.newDamageSum
+		if carried = l.w.nextNumber - 1; carried >= h.firstBatch || l.w.state != state {
+			// A sync marker. It also carries the state of the old segment's last batch.
+			if _, err := l.w.writeBatch(nil, state); err != nil {
 				return err
 			}
 		}
@@ -291,8 +292,9 @@ func (l *Log) replace(chain *segmentChain, state core.HardState) error {
 	return l.w.publish(carried)
 }
 
-// maxDamagedEntries bounds what a damaged log gives back above its commit index, if the node
-// has no vote for that. One that votes would deny what it has accepted.
+// maxDamagedEntries bounds the entries above the commit index that Open returns when damage
+// keeps the node from voting. A node that votes must get them all, or it would deny having
+// accepted some.
 const maxDamagedEntries = 4096
 
 // entriesAbove reads the entries above the commit index, up to the first hole. A
@@ -310,7 +312,7 @@ func (l *Log) entriesAbove(commit core.Instance) ([]core.Entry, error) {
 			return nil, fmt.Errorf("entries above the commit index %d: %w", commit, err)
 		}
 		all = append(all, got...)
-		if len(l.hurt) > 0 && len(all) >= maxDamagedEntries {
+		if len(l.startDamage) > 0 && len(all) >= maxDamagedEntries {
 			break
 		}
 	}

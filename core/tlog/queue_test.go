@@ -24,12 +24,12 @@ func TestQueue_ASyncLeavesAloneWhatStillWaits(t *testing.T) {
 }
 
 // A bound on the bytes that wait must hold for many small records, too.
-func TestUnwritten_ARecordIsMoreThanItsBody(t *testing.T) {
+func TestUnwritten_CountsOverheadPerRecord(t *testing.T) {
 	var l Log
 	l.queue.add([]core.Record{accepted(1, 1, ""), accepted(2, 1, "v")}, promised(1, 0), 1)
-	require.Equal(t, 2*waitingBytes+1, l.Unwritten())
-	l.queue.drop(taken{records: 1, part: 1})
-	require.Equal(t, waitingBytes+1, l.Unwritten())
-	l.queue.drop(taken{records: 1, appends: 1})
+	require.Equal(t, 2*queuedOverhead+1, l.Unwritten())
+	l.queue.drop(queuePrefix{records: 1, partial: 1})
+	require.Equal(t, queuedOverhead+1, l.Unwritten())
+	l.queue.drop(queuePrefix{records: 1, appends: 1})
 	require.Zero(t, l.Unwritten())
 }

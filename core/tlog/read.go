@@ -16,30 +16,31 @@ const maxReadEntries = 4096
 type ReadJob struct {
 	d             disk.Disk
 	dir           string
-	marks         []mark
-	open          mark
+	extents       []extent
+	tail          extent
 	damage        *damage
 	from, through core.Instance
 	maxBytes      int
-	waiting       []core.Entry // appended and not yet durable
+	queued        []core.Entry // appended and not yet durable
 	buf           []byte       // to read into; nil: none yet
 
-	looked  []look     // segments that nobody had looked into before
-	best    []location // of the instances from, from+1, …
+	scans   []segmentScan // of the skipped segments that this job needed
+	best    []location    // of the instances from, from+1, …
 	entries []core.Entry
 	err     error
 }
 
-// behindAll is the segment of what isn't written yet.
-const behindAll = 1<<64 - 1
+// queuedSegment is the segment number given to queued entries: it sorts behind all that is
+// written.
+const queuedSegment = 1<<64 - 1
 
 // location says where the entry of the highest ballot of an instance is.
 type location struct {
-	segment uint64
-	salt    uint64
-	off     int64
-	entry   tableEntry // kind 0: none found
-	gone    bool       // with the batch that it was in
+	segment    uint64
+	salt       uint64
+	off        int64
+	entry      tableEntry // kind 0: none found
+	unreadable bool       // the header of its batch is damaged
 }
 
 // NextRead hands out a job that reads consecutive entries from, from+1, … through
@@ -47,25 +48,25 @@ type location struct {
 // its highest ballot. It may run beside appends and syncs, and sees what was
 // durable when it was made.
 func (l *Log) NextRead(from, through core.Instance, maxBytes int) *ReadJob {
-	j := &ReadJob{d: l.d, dir: l.opts.Dir, damage: l.damage, from: from, through: through, maxBytes: maxBytes, buf: l.spare}
-	l.spare = nil
+	j := &ReadJob{d: l.d, dir: l.opts.Dir, damage: l.damage, from: from, through: through, maxBytes: maxBytes, buf: l.readBuf}
+	l.readBuf = nil
 	if from != 0 && from < l.base {
-		j.err = collapsed(from, l.base)
+		j.err = collapsedError(from, l.base)
 		return j
 	}
-	j.marks, j.open = l.index.snapshot()
-	l.overlay(j, l.queue.recs)
+	j.extents, j.tail = l.index.snapshot()
+	l.overlayQueued(j, l.queue.recs)
 	return j
 }
 
-// overlay gives a job everything in its range that waits for its sync, whether or
+// overlayQueued gives a job everything in its range that waits for its sync, whether or
 // not it is in the cache: a run that begins on disk may go on into instances that
 // were replaced in memory meanwhile, and must not serve what they replace.
-func (l *Log) overlay(j *ReadJob, recs []core.Record) {
+func (l *Log) overlayQueued(j *ReadJob, recs []core.Record) {
 	for i := range recs {
 		r := &recs[i]
 		if r.Kind == core.RecordAccepted && r.Instance >= j.from && r.Instance <= j.through {
-			j.waiting = append(j.waiting, core.Entry{Instance: r.Instance, Ballot: r.Ballot, Value: r.Bytes})
+			j.queued = append(j.queued, core.Entry{Instance: r.Instance, Ballot: r.Ballot, Value: r.Bytes})
 		}
 	}
 }
@@ -79,49 +80,49 @@ func (l *Log) FinishRead(j *ReadJob) ([]core.Entry, error) {
 	if len(j.entries) == 0 && j.err == nil {
 		assertf("a read job came back that didn't run")
 	}
-	l.spare = j.buf
-	for i := range j.looked {
-		l.learn(&j.looked[i])
+	l.readBuf = j.buf
+	for i := range j.scans {
+		l.mergeScan(&j.scans[i])
 	}
 	if j.from != 0 && j.from < l.base {
-		return nil, collapsed(j.from, l.base) // it was removed, or void, meanwhile
+		return nil, collapsedError(j.from, l.base) // it was removed, or void, meanwhile
 	}
-	var gone goneError
-	if errors.As(j.err, &gone) {
-		return nil, l.overtaken(j.from, uint64(gone))
+	var removed removedError
+	if errors.As(j.err, &removed) {
+		return nil, l.explainRemoval(j.from, uint64(removed))
 	}
-	return j.entries, j.explained(j.err)
+	return j.entries, j.explainDamage(j.err)
 }
 
-// overtaken says why a segment was gone when a job that reads from an instance on came to it.
-func (l *Log) overtaken(from core.Instance, segment uint64) error {
+// explainRemoval returns the error for a read that found a segment's file removed.
+func (l *Log) explainRemoval(from core.Instance, segment uint64) error {
 	removing := l.removing(segment)
 	switch {
-	case removing && from < l.upkeep.job.mark.base:
-		return collapsed(from, l.upkeep.job.mark.base)
-	case removing, l.segmentAt(segment) < 0:
+	case removing && from < l.upkeep.job.manifest.base:
+		return collapsedError(from, l.upkeep.job.manifest.base)
+	case removing, l.segmentIndex(segment) < 0:
 		return fmt.Errorf("%w: instance %d, from %s", ErrMoved, from, segmentName(segment))
 	default:
 		return missingf("%s was removed under a running node", segmentName(segment))
 	}
 }
 
-// explained says what to do where the node can't do without what is damaged.
-func (j *ReadJob) explained(err error) error {
-	if err = explained(err); errors.Is(err, ErrDamaged) {
+// explainDamage adds advice for the operator to an error that reports damage.
+func (j *ReadJob) explainDamage(err error) error {
+	if err = explainIOError(err); errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("%w, in %s; start the node again, and it takes that from the others, or "+joinAnew, err, j.dir)
 	}
 	return err
 }
 
-func collapsed(i, base core.Instance) error {
+func collapsedError(i, base core.Instance) error {
 	return fmt.Errorf("%w: instance %d, it begins at %d", ErrCollapsed, i, base)
 }
 
-// goneError says that a segment's file isn't there any more.
-type goneError uint64
+// removedError says that a segment's file isn't there any more.
+type removedError uint64
 
-func (e goneError) Error() string { return segmentName(uint64(e)) + " was removed" }
+func (e removedError) Error() string { return segmentName(uint64(e)) + " was removed" }
 
 // Run reads, on any goroutine.
 func (j *ReadJob) Run() {
@@ -142,16 +143,16 @@ func (j *ReadJob) read(files *openFiles) error {
 		return err
 	}
 	bytes := 0
-	for k, at := range j.best {
+	for k, loc := range j.best {
 		i := j.from + core.Instance(k)
-		e := j.newer(i, at)
+		e := j.queuedReplacement(i, loc)
 		if e != nil {
-			at = location{segment: behindAll, entry: tableEntry{kind: core.RecordAccepted, ballot: e.Ballot, length: uint32(len(e.Value))}}
+			loc = location{segment: queuedSegment, entry: tableEntry{kind: core.RecordAccepted, ballot: e.Ballot, length: uint32(len(e.Value))}}
 		}
-		if err := j.damage.serves(i, at); err != nil {
+		if err := j.damage.checkServable(i, loc); err != nil {
 			return err
 		}
-		bytes += int(at.entry.length)
+		bytes += int(loc.entry.length)
 		if k > 0 && bytes > j.maxBytes {
 			return nil
 		}
@@ -159,32 +160,32 @@ func (j *ReadJob) read(files *openFiles) error {
 			j.entries = append(j.entries, *e)
 			continue
 		}
-		b, err := readBodyAt(files, at)
+		b, err := readBodyAt(files, loc)
 		if err != nil {
 			return err
 		}
-		j.entries = append(j.entries, core.Entry{Instance: i, Ballot: at.entry.ballot, Value: b})
+		j.entries = append(j.entries, core.Entry{Instance: i, Ballot: loc.entry.ballot, Value: b})
 	}
 	return nil
 }
 
-func readBodyAt(files *openFiles, at location) ([]byte, error) {
-	f, err := files.open(at.segment)
+func readBodyAt(files *openFiles, loc location) ([]byte, error) {
+	f, err := files.open(loc.segment)
 	if err != nil {
 		return nil, err
 	}
-	b, err := readBody(f.f, at.salt, at.off, at.entry)
+	b, err := readBody(f.f, loc.salt, loc.off, loc.entry)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", segmentName(at.segment), err)
+		return nil, fmt.Errorf("%s: %w", segmentName(loc.segment), err)
 	}
 	return b, nil
 }
 
-// newer returns the waiting entry that replaces what is on disk, if there is one.
-func (j *ReadJob) newer(i core.Instance, at location) (newest *core.Entry) {
-	highest := at.entry.ballot
-	for k := range j.waiting {
-		if e := &j.waiting[k]; e.Instance == i && !e.Ballot.Less(highest) {
+// queuedReplacement returns the waiting entry that replaces what is on disk, if there is one.
+func (j *ReadJob) queuedReplacement(i core.Instance, loc location) (newest *core.Entry) {
+	highest := loc.entry.ballot
+	for k := range j.queued {
+		if e := &j.queued[k]; e.Instance == i && !e.Ballot.Less(highest) {
 			newest, highest = e, e.Ballot
 		}
 	}
@@ -193,29 +194,29 @@ func (j *ReadJob) newer(i core.Instance, at location) (newest *core.Entry) {
 
 // locate finds the highest ballots of a run of instances that begins at from.
 func (j *ReadJob) locate(files *openFiles) error {
-	marks := j.marks
-	if j.open.end != 0 {
-		marks = append(marks, j.open) // copies: the capacity is the length
+	extents := j.extents
+	if j.tail.end != 0 {
+		extents = append(extents, j.tail) // copies: the capacity is the length
 	}
-	first := sort.Search(len(marks), func(k int) bool { return marks[k].reach >= j.from })
+	first := sort.Search(len(extents), func(k int) bool { return extents[k].runningMax >= j.from })
 	through, span := core.Instance(0), int64(0)
-	var here []mark
-	for _, m := range marks[first:] {
-		if m.max < j.from || m.min > j.from+maxReadEntries || through != 0 && span >= int64(j.maxBytes) && m.min > through {
+	var candidates []extent
+	for _, ext := range extents[first:] {
+		if ext.max < j.from || ext.min > j.from+maxReadEntries || through != 0 && span >= int64(j.maxBytes) && ext.min > through {
 			continue
 		}
-		list := []mark{m}
-		if m.follower != nil {
+		list := []extent{ext}
+		if ext.successor != nil {
 			var err error
-			if list, err = j.look(files, m); err != nil {
+			if list, err = j.scanSegment(files, ext); err != nil {
 				return err
 			}
 		}
-		for _, m := range list {
-			here = append(here, m)
-			if m.max >= j.from && m.min <= j.from+maxReadEntries && (through == 0 || span < int64(j.maxBytes)) {
-				through = max(through, m.max)
-				span += m.end - m.off
+		for _, ext := range list {
+			candidates = append(candidates, ext)
+			if ext.max >= j.from && ext.min <= j.from+maxReadEntries && (through == 0 || span < int64(j.maxBytes)) {
+				through = max(through, ext.max)
+				span += ext.end - ext.off
 			}
 		}
 	}
@@ -224,9 +225,9 @@ func (j *ReadJob) locate(files *openFiles) error {
 		return fmt.Errorf("%w: %d", ErrNotHeld, j.from)
 	}
 	j.best = make([]location, through-j.from+1)
-	for _, m := range here {
-		if m.min <= through && m.max >= j.from {
-			if err := j.search(files, m); err != nil {
+	for _, ext := range candidates {
+		if ext.min <= through && ext.max >= j.from {
+			if err := j.search(files, ext); err != nil {
 				return err
 			}
 		}
@@ -234,14 +235,16 @@ func (j *ReadJob) locate(files *openFiles) error {
 	return nil
 }
 
-func (j *ReadJob) offer(at location) {
-	i := at.entry.instance
-	if at.entry.kind != core.RecordAccepted || i < j.from || i-j.from >= core.Instance(len(j.best)) {
+// consider keeps a location if it has the highest ballot of its instance so far. Of equal
+// ballots the later one wins.
+func (j *ReadJob) consider(loc location) {
+	i := loc.entry.instance
+	if loc.entry.kind != core.RecordAccepted || i < j.from || i-j.from >= core.Instance(len(j.best)) {
 		return
 	}
 	best := &j.best[i-j.from]
-	if best.entry.kind == 0 || !at.entry.ballot.Less(best.entry.ballot) {
-		*best = at
+	if best.entry.kind == 0 || !loc.entry.ballot.Less(best.entry.ballot) {
+		*best = loc
 	}
 }
 
@@ -264,9 +267,9 @@ func (o *openFiles) open(segment uint64) (*pager, error) {
 			return f.pager, nil
 		}
 	}
-	f, err := openSource(o.d, o.dir, segment)
+	f, err := openSegmentFile(o.d, o.dir, segment)
 	if errors.Is(err, disk.ErrNotExist) {
-		return nil, goneError(segment)
+		return nil, removedError(segment)
 	}
 	if err != nil {
 		return nil, err

@@ -6,143 +6,143 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// account adds up what the segments of a log say, oldest first. It is a visitor.
-type account struct {
-	state       core.HardState
-	genesis     []byte
-	genesisGone bool // a record that held one is gone
-	adopted     core.SeatSet
-	damage      *damage
-	setting     []byte
-	settingGone bool          // a later one may be gone:
-	settled     core.Instance // setting is sure to have the entries through this instance only
-	begunAbove  core.Instance // what the newest header says is void
-	index       *index        // nil while the newest segment is visited: it is replaced
-	segments    []segment     // visited so far
-	base        core.Instance
-	first, last core.Instance // of the entries that aren't void
-	reach       core.Instance // highest instance ever accepted, damaged or not
-	at          place         // behind the last batch that was kept
-	name        string
-	report      []string
-	seen        uint64 // sum of the damage so far, see marked
-	before      uint64 // and before the newest segment
+// recovery is a visitor that rebuilds the state of a log from its segments, oldest first.
+type recovery struct {
+	state          core.HardState
+	genesis        []byte
+	genesisLost    bool // a genesis record is unreadable
+	adopted        core.SeatSet
+	damage         *damage
+	setting        []byte
+	settingLost    bool          // a record with a later setting may be unreadable
+	settingThrough core.Instance // if settingLost: setting reflects the entries through this instance
+	voidThrough    core.Instance // the base in the newest header, less one
+	index          *index        // nil while the newest segment is visited: it is replaced
+	segments       []segment     // visited so far
+	base           core.Instance
+	first, last    core.Instance // of the entries that aren't void
+	reach          core.Instance // highest instance ever accepted, damaged or not
+	lastEnd        address       // behind the last batch with an intact header
+	name           string
+	report         []string
+	damageSum      uint64 // of the damage so far; see addDamage
+	olderDamageSum uint64 // of the damage before the newest segment
 }
 
-func (a *account) say(format string, args ...any) {
-	a.report = append(a.report, a.name+": "+fmt.Sprintf(format, args...))
+func (r *recovery) reportf(format string, args ...any) {
+	r.report = append(r.report, r.name+": "+fmt.Sprintf(format, args...))
 }
 
-// header takes in a segment's header, which counts as an intact batch.
-func (a *account) header(s *openSegment) {
+// beginSegment applies a segment's header, which counts as an intact batch.
+func (r *recovery) beginSegment(s *chainSegment) {
 	h := s.head
-	a.name = segmentName(h.number)
-	a.segments = append(a.segments, segment{number: h.number, salt: h.salt, begin: h.batches, end: s.size,
+	r.name = segmentName(h.number)
+	r.segments = append(r.segments, segment{number: h.number, salt: h.salt, batchesOffset: h.batchesOffset, end: s.size,
 		bytes: s.src.bytes, tlx: s.src.tlx})
 	for _, d := range h.damage {
-		a.say("damaged: %s", d)
+		r.reportf("damaged: %s", d)
 	}
-	a.at = place{h.number, h.batches}
-	a.before = a.seen
-	a.intact(h.state)
-	a.adopted |= h.adopted
+	r.lastEnd = address{h.number, h.batchesOffset}
+	r.olderDamageSum = r.damageSum
+	r.applyState(h.state)
+	r.adopted |= h.adopted
 	if len(h.genesis) > 0 {
-		a.genesis = h.genesis
+		r.genesis = h.genesis
 	}
-	a.takeSetting(h.setting)
-	a.begunAbove = max(h.base, 1) - 1
-	a.damage.forgotten.add(h.forgotten)
+	r.applySetting(h.setting)
+	r.voidThrough = max(h.base, 1) - 1
+	r.damage.forgotten.merge(h.forgotten)
 }
 
-// whole takes in a segment that isn't read: the header of its follower says what
-// it holds, and repeats what else counts.
-func (a *account) whole(follower *segmentHeader) {
-	here := &a.segments[len(a.segments)-1]
-	here.content = follower.holds
-	if here.max == 0 {
+// skipSegment stands in for reading a segment. The header of its successor has its summary, and
+// repeats the rest of its state.
+func (r *recovery) skipSegment(successor *segmentHeader) {
+	current := &r.segments[len(r.segments)-1]
+	current.summary = successor.prevSummary
+	if current.max == 0 {
 		return
 	}
-	a.held(here.min, here.max)
-	a.index.addWhole(mark{segment: here.number, salt: here.salt, off: here.begin, end: here.end,
-		min: here.min, max: here.max, follower: follower})
+	r.extendRange(current.min, current.max)
+	r.index.addUnscanned(extent{segment: current.number, salt: current.salt, off: current.batchesOffset, end: current.end,
+		min: current.min, max: current.max, successor: successor})
 }
 
-// heldOnce takes in what the segment that was just read held when the next one began.
-// Damage can hide that, and the next header is written from it: with less in it, the
-// start after this one wouldn't read the segment, and know of no damage.
-func (a *account) heldOnce(all content) {
-	a.segments[len(a.segments)-1].content = all
-	a.reach = max(a.reach, all.max)
+// restoreSummary gives the segment just read the summary that its successor's header has. Damage
+// can hide entries from the walk, and the next header is written from this summary. With too low
+// a summary the next start would skip the segment and miss the damage.
+func (r *recovery) restoreSummary(all summary) {
+	r.segments[len(r.segments)-1].summary = all
+	r.reach = max(r.reach, all.max)
 }
 
-// held takes in that entries of the instances from..through are held.
-func (a *account) held(from, through core.Instance) {
-	a.reach = max(a.reach, through)
-	if through < a.base {
+// extendRange records that the log holds entries of the instances from..through.
+func (r *recovery) extendRange(from, through core.Instance) {
+	r.reach = max(r.reach, through)
+	if through < r.base {
 		return
 	}
-	a.last = max(a.last, through)
-	if from = max(from, a.base); a.first == 0 || from < a.first {
-		a.first = from
+	r.last = max(r.last, through)
+	if from = max(from, r.base); r.first == 0 || from < r.first {
+		r.first = from
 	}
 }
 
-// intact takes in the state of an intact header. A promise never goes back.
-func (a *account) intact(s core.HardState) {
-	if a.state.Promised.Less(s.Promised) {
-		a.state.Promised = s.Promised
+// applyState applies the state of an intact header. A promise never goes back.
+func (r *recovery) applyState(s core.HardState) {
+	if r.state.Promised.Less(s.Promised) {
+		r.state.Promised = s.Promised
 	}
-	a.state.LongestLease = max(a.state.LongestLease, s.LongestLease)
-	a.state.Commit = s.Commit
+	r.state.LongestLease = max(r.state.LongestLease, s.LongestLease)
+	r.state.Commit = s.Commit
 }
 
-// kept implements visitor.
-func (a *account) kept(s *scanner, f found, bad []int, padding bool) error {
-	if len(bad) > 0 || tellsDamage(f.head.table) {
-		a.seen = marked(a.seen, f.head.number)
+// onBatch implements visitor.
+func (r *recovery) onBatch(s *scanner, f region, bad []int, padding bool) error {
+	if len(bad) > 0 || hasDamageNotice(f.head.table) {
+		r.damageSum = addDamage(r.damageSum, f.head.number)
 	}
-	before := a.state.Commit
-	a.intact(f.head.state)
+	prevCommit := r.state.Commit
+	r.applyState(f.head.state)
 	if len(bad) > 0 {
-		a.state.Commit = before
-		a.say("damaged: batch %d at offset %d lost %d of its %d records", f.head.number, f.off, len(bad), len(f.head.table))
+		r.state.Commit = prevCommit
+		r.reportf("damaged: batch %d at offset %d lost %d of its %d records", f.head.number, f.off, len(bad), len(f.head.table))
 	} else if padding {
-		a.say("damaged: the padding of batch %d at offset %d; its records are intact", f.head.number, f.off)
+		r.reportf("damaged: the padding of batch %d at offset %d; its records are intact", f.head.number, f.off)
 	}
-	p := placed{segment: s.segment, salt: s.salt, number: f.head.number, off: f.off, end: f.end}
-	a.at = place{s.segment, f.end}
+	p := placement{segment: s.segment, salt: s.salt, number: f.head.number, off: f.off, end: f.end}
+	r.lastEnd = address{s.segment, f.end}
 	for i, e := range f.head.table {
-		a.segments[len(a.segments)-1].record(&e)
+		r.segments[len(r.segments)-1].addRecord(&e)
 		if len(bad) > 0 && bad[0] == i {
 			bad = bad[1:]
-			a.missing(e, before)
+			r.applyDamage(e, prevCommit)
 			continue
 		}
 		if e.kind == core.RecordAccepted {
 			p.include(e.instance)
-			a.accepted(e)
+			r.applyEntry(e)
 			continue
 		}
-		if err := a.other(s, f, i); err != nil {
+		if err := r.applyRecord(s, f, i); err != nil {
 			return err
 		}
 	}
-	if a.index != nil {
-		a.index.add(p)
+	if r.index != nil {
+		r.index.add(p)
 	}
 	return nil
 }
 
-func (a *account) accepted(e tableEntry) {
-	a.damage.hold(e.instance, e.ballot)
-	a.held(e.instance, e.instance)
+func (r *recovery) applyEntry(e tableEntry) {
+	r.damage.addIntact(e.instance, e.ballot)
+	r.extendRange(e.instance, e.instance)
 }
 
-// other takes in an intact record that is no entry.
-func (a *account) other(s *scanner, f found, i int) error {
+// applyRecord applies an intact record that is not an entry.
+func (r *recovery) applyRecord(s *scanner, f region, i int) error {
 	e := f.head.table[i]
 	if isNotice(e.kind) {
-		a.missing(e, f.head.state.Commit)
+		r.applyDamage(e, f.head.state.Commit)
 		return nil
 	}
 	b, err := s.body(f, i)
@@ -151,124 +151,126 @@ func (a *account) other(s *scanner, f found, i int) error {
 	}
 	switch e.kind {
 	case core.RecordGenesis:
-		a.genesis = b
+		r.genesis = b
 	case core.RecordSetting:
-		a.takeSetting(b)
+		r.applySetting(b)
 	default:
-		a.adopted |= core.SeatSet(le.Uint64(b))
+		r.adopted |= core.SeatSet(le.Uint64(b))
 	}
 	return nil
 }
 
-// missing takes in that a record is gone, or a notice of an earlier start or of the node.
-func (a *account) missing(e tableEntry, commit core.Instance) {
+// applyDamage applies an unreadable record, or a notice that an earlier start or the node wrote.
+func (r *recovery) applyDamage(e tableEntry, commit core.Instance) {
 	switch e.kind {
 	case core.RecordAccepted, recordUnknown:
-		a.segments[len(a.segments)-1].include(e.instance)
-		a.reach = max(a.reach, e.instance)
-		a.damage.miss(e.instance, e.ballot, commit)
-	case recordVanished:
-		a.damage.lose(e.instance, a.at)
-	case recordLost:
-		a.damage.lose(e.instance, a.at)
-		a.damage.forget(e.instance, 0, a.at)
+		r.segments[len(r.segments)-1].include(e.instance)
+		r.reach = max(r.reach, e.instance)
+		r.damage.addUnknown(e.instance, e.ballot, commit)
+	case recordLostBatch:
+		r.damage.addLostBatch(e.instance, r.lastEnd)
+	case recordLegacyLost:
+		r.damage.addLostBatch(e.instance, r.lastEnd)
+		r.damage.addForgotten(e.instance, 0, r.lastEnd)
 	case core.RecordForgotten:
-		a.damage.forget(e.instance, e.ballot.Member, a.at)
+		r.damage.addForgotten(e.instance, e.ballot.Member, r.lastEnd)
 	case core.RecordHealed:
-		if e.ballot.Round == a.seen {
-			a.damage.heal(e.instance)
+		if e.ballot.Round == r.damageSum {
+			r.damage.heal(e.instance)
 		}
 	case core.RecordGenesis:
-		a.genesisGone = true
+		r.genesisLost = true
 	case core.RecordAdopted: // a smaller set is safe: the voters say it again
 	case core.RecordSetting:
-		a.missSetting(commit)
+		r.loseSetting(commit)
 	}
 }
 
-// gone implements visitor.
-func (a *account) gone(number uint64, table []tableEntry) error {
-	a.seen = marked(a.seen, number)
-	a.say("damaged: batch %d can't be read; its %d records are known from the next header", number, len(table))
+// onUnreadable implements visitor.
+func (r *recovery) onUnreadable(number uint64, table []tableEntry) error {
+	r.damageSum = addDamage(r.damageSum, number)
+	r.reportf("damaged: batch %d can't be read; its %d records are known from the next header", number, len(table))
 	for _, e := range table {
-		a.missing(e, a.state.Commit)
+		r.applyDamage(e, r.state.Commit)
 	}
 	return nil
 }
 
-// vanished implements visitor.
-func (a *account) vanished(number uint64) error {
-	a.seen = marked(a.seen, number)
-	a.say("damaged: batch %d can't be read, nor what it held: anything above instance %d may be gone", number, a.state.Commit)
-	a.damage.lose(a.state.Commit, a.at)
-	a.missSetting(a.state.Commit)
+// onLost implements visitor.
+func (r *recovery) onLost(number uint64) error {
+	r.damageSum = addDamage(r.damageSum, number)
+	r.reportf("damaged: batch %d can't be read, nor what it held: anything above instance %d may be gone", number, r.state.Commit)
+	r.damage.addLostBatch(r.state.Commit, r.lastEnd)
+	r.loseSetting(r.state.Commit)
 	return nil
 }
 
-// torn implements visitor.
-func (a *account) torn(number uint64, off int64) error {
-	a.say("cut batch %d at offset %d: torn, never acknowledged", number, off)
+// onTorn implements visitor.
+func (r *recovery) onTorn(number uint64, off int64) error {
+	r.reportf("cut batch %d at offset %d: torn, never acknowledged", number, off)
 	return nil
 }
 
-// meet holds the log against the state machine's checkpoint, and makes void what
-// must not count beside it. It reports whether the checkpoint has instances that
-// the log never held, though no snapshot brought them; then it changes nothing, so
-// that the next start finds the same. A batch of which nothing is known may have
-// held anything.
-func (a *account) meet(checkpoint core.Instance, installed bool) (ahead bool) {
-	reach := max(a.reach, a.base-1)
+// reconcile compares the log with the state machine's checkpoint. If the checkpoint is a
+// snapshot above the commit index, the entries through it become void: they may not be the
+// chosen ones.
+//
+// It reports whether the checkpoint is ahead: it has instances that the log never held and no
+// snapshot brought. Then nothing is changed, so that the next start finds the same. No
+// checkpoint is ahead of a log with a lost batch, which may have held anything.
+func (r *recovery) reconcile(checkpoint core.Instance, installed bool) (ahead bool) {
+	reach := max(r.reach, r.base-1)
 	switch {
-	case checkpoint > reach && !installed && !a.damage.lost:
-		a.say("the checkpoint is of instance %d, but the log never went beyond %d: it is not the log of that checkpoint", checkpoint, reach)
+	case checkpoint > reach && !installed && !r.damage.batchLost:
+		r.reportf("the checkpoint is of instance %d, but the log never went beyond %d: it is not the log of that checkpoint", checkpoint, reach)
 		return true
-	case !installed || checkpoint <= max(a.damage.commit(a.state.Commit), a.base-1):
+	case !installed || checkpoint <= max(r.damage.safeCommit(r.state.Commit), r.base-1):
 		return false
 	}
-	a.say("a snapshot of instance %d took the place of what is below", checkpoint)
-	a.base = checkpoint + 1
-	if a.last < a.base {
-		a.first, a.last = 0, 0
+	r.reportf("a snapshot of instance %d took the place of what is below", checkpoint)
+	r.base = checkpoint + 1
+	if r.last < r.base {
+		r.first, r.last = 0, 0
 	} else {
-		a.first = max(a.first, a.base)
+		r.first = max(r.first, r.base)
 	}
 	return false
 }
 
 // finish returns what the node gets, without the entries. What is at or below the
 // checkpoint is chosen and applied, whatever the log still says about it.
-func (a *account) finish(checkpoint core.Instance) (core.Restored, error) {
-	reach := max(a.reach, a.last, a.state.Commit)
-	a.state.Commit = max(a.damage.commit(a.state.Commit), a.base-1, checkpoint)
-	r := core.Restored{HardState: a.state, Adopted: a.adopted, Setting: a.setting,
-		Unknown: a.damage.list(max(a.base-1, checkpoint)), Reach: reach, Forgotten: a.damage.forgotten.is, ForgottenID: a.damage.forgotten.id}
-	if len(r.Unknown) == 0 {
-		a.state.Commit = max(a.state.Commit, a.chosenBySetting())
-		r.Commit = a.state.Commit
+func (r *recovery) finish(checkpoint core.Instance) (core.Restored, error) {
+	reach := max(r.reach, r.last, r.state.Commit)
+	r.state.Commit = max(r.damage.safeCommit(r.state.Commit), r.base-1, checkpoint)
+	restored := core.Restored{HardState: r.state, Adopted: r.adopted, Setting: r.setting,
+		Unknown: r.damage.unknownAbove(max(r.base-1, checkpoint)), Reach: reach, Forgotten: r.damage.forgotten.present, ForgottenID: r.damage.forgotten.maxVoidID}
+	if len(restored.Unknown) == 0 {
+		r.state.Commit = max(r.state.Commit, r.chosenBySetting())
+		restored.Commit = r.state.Commit
 	}
-	if len(a.genesis) == 0 {
-		if a.genesisGone || a.damage.lost {
-			return r, damagedf("%s: the genesis of the cluster is gone; "+joinAnew, a.name)
+	if len(r.genesis) == 0 {
+		if r.genesisLost || r.damage.batchLost {
+			return restored, damagedf("%s: the genesis of the cluster is gone; "+joinAnew, r.name)
 		}
-		return r, nil
+		return restored, nil
 	}
-	g, err := core.DecodeGenesis(a.genesis)
+	g, err := core.DecodeGenesis(r.genesis)
 	if err != nil {
-		return r, damagedf("%s: the genesis in the log: %v; "+joinAnew, a.name, err)
+		return restored, damagedf("%s: the genesis in the log: %v; "+joinAnew, r.name, err)
 	}
-	r.Genesis = g
-	return r, nil
+	restored.Genesis = g
+	return restored, nil
 }
 
-// takeSetting takes in an intact setting, which makes up for those that are gone before it.
-func (a *account) takeSetting(b []byte) {
-	a.setting, a.settingGone = laterSetting(a.setting, b), false
+// applySetting applies an intact setting, which makes up for any lost before it.
+func (r *recovery) applySetting(b []byte) {
+	r.setting, r.settingLost = laterSetting(r.setting, b), false
 }
 
-// missSetting takes in that a setting may be gone, behind a batch with this commit index.
-func (a *account) missSetting(commit core.Instance) {
-	if !a.settingGone {
-		a.settingGone, a.settled = true, max(commit, a.begunAbove)
+// loseSetting records that a setting may be lost behind a batch with this commit index.
+func (r *recovery) loseSetting(commit core.Instance) {
+	if !r.settingLost {
+		r.settingLost, r.settingThrough = true, max(commit, r.voidThrough)
 	}
 }
 
@@ -276,10 +278,10 @@ func (a *account) missSetting(commit core.Instance) {
 // chosen; they were written before it. The commit index may be lower: an append was split, or
 // there is damage below the checkpoint. A node that started so would ask the new voters about
 // instances that the old ones decided.
-func (a *account) chosenBySetting() core.Instance {
-	s, err := core.DecodeSetting(a.setting)
+func (r *recovery) chosenBySetting() core.Instance {
+	s, err := core.DecodeSetting(r.setting)
 	if err != nil || s.Members.At == 0 {
 		return 0
 	}
-	return min(s.At, a.last)
+	return min(s.At, r.last)
 }

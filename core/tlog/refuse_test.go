@@ -97,7 +97,7 @@ var refusals = []struct {
 	{"newer ID", func(t *testing.T, d *simdisk.Mem) {
 		id, _, err := readID(d, "log")
 		require.NoError(t, err)
-		id.needs, id.since = core.Version+1, 7
+		id.minVersion, id.minVersionSince = core.Version+1, 7
 		require.NoError(t, writeID(d, "log", id))
 		write(t, d, "log/ID", newer(bytesOf(t, d, "log/ID"), 0, pageBytes))
 	}, ErrNewer, []string{"T105", "speaks version 4 since instance 7", "start the newer build again"}},
@@ -155,8 +155,8 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// TestBootCutShortIsNoMissingID: an ID comes before the first segment.
-func TestBootCutShortIsNoMissingID(t *testing.T) {
+// TestInterruptedFirstStartIsNotTakenForALostID: an ID comes before the first segment.
+func TestInterruptedFirstStartIsNotTakenForALostID(t *testing.T) {
 	total, err := boundaries(simdisk.NewMem(0), func(d *simdisk.Mem) error {
 		_, _, err := Open(d, options())
 		return err

@@ -15,9 +15,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// sealedLog returns the disk of a synced and sealed log of three segments, what
+// idleLog returns the disk of a synced, idle log of three segments, what
 // it holds, and its state.
-func sealedLog(t testing.TB) (*simdisk.Mem, *history) {
+func idleLog(t testing.TB) (*simdisk.Mem, *history) {
 	t.Helper()
 	d := simdisk.NewMem(0)
 	h := new(history)
@@ -117,10 +117,10 @@ func files(t testing.TB, d disk.Disk) map[string]int64 {
 	return sizes
 }
 
-// TestDamageIsNoOtherLog: a checkpoint of what one damaged byte took from the log was
+// TestADamagedLogIsNotTakenForAnotherLog: a checkpoint of what one damaged byte took from the log was
 // made from this log all the same.
-func TestDamageIsNoOtherLog(t *testing.T) {
-	d, h := sealedLog(t)
+func TestADamagedLogIsNotTakenForAnotherLog(t *testing.T) {
+	d, h := idleLog(t)
 	_, best, _, _ := h.after(len(h.appends))
 	o := historyOptions()
 	o.Checkpoint = core.Instance(len(best))
@@ -137,10 +137,10 @@ func TestDamageIsNoOtherLog(t *testing.T) {
 	}
 }
 
-// TestSingleFlipsAreDamageAndNeverServed flips bits all over a sealed log, one
+// TestSingleFlipsAreDamageAndNeverServed flips bits all over a log with a sync marker, one
 // at a time.
 func TestSingleFlipsAreDamageAndNeverServed(t *testing.T) {
-	d, h := sealedLog(t)
+	d, h := idleLog(t)
 	_, best, _, _ := h.after(len(h.appends))
 	flips, refused, harmless := 0, 0, 0
 	for name, size := range files(t, d) {
@@ -166,7 +166,7 @@ func TestSingleFlipsAreDamageAndNeverServed(t *testing.T) {
 // TestFlipsUnderARunningLogAreNeverServed: likewise when the log is open, and nobody has
 // judged it since. A read gives what was written last, or an error.
 func TestFlipsUnderARunningLogAreNeverServed(t *testing.T) {
-	d, h := sealedLog(t)
+	d, h := idleLog(t)
 	_, best, _, _ := h.after(len(h.appends))
 	open := d.Clone()
 	_, _ = mustOpen(t, open, historyOptions())
@@ -335,7 +335,7 @@ func TestWhatAnOpenWroteWasSynced(t *testing.T) {
 	require.NoError(t, l.Close())
 	l, _ = mustOpen(t, d, options())
 	require.NoError(t, l.Close())
-	for _, batch := range []int64{2, 3} { // the entry, and the seal
+	for _, batch := range []int64{2, 3} { // the entry, and the sync marker
 		require.NoError(t, d.Flip("log/002.tlog", batch*pageBytes+9, 1))
 	}
 	_, opened := mustOpen(t, d, options())
@@ -436,7 +436,7 @@ func TestAnUnreadableCopyIsNoReasonToRefuse(t *testing.T) {
 		got, err := read(t, l, 4, 14, 1<<20)
 		require.NoError(t, err)
 		require.Len(t, got, 11)
-		_, err = readBaseMark(d, "log", l.incarnation)
+		_, err = readManifest(d, "log", l.incarnation)
 		require.NoError(t, err, "what it said could be read again later, and count")
 		require.Contains(t, lookAfter(t, l, 10, Retention{}), "remove 3")
 		require.NoError(t, l.Close())
@@ -620,9 +620,9 @@ func TestWhatStandsBehindABatchShowsThatItWasSynced(t *testing.T) {
 	}
 }
 
-// TestNoRoomLeavesNothingBehind: what a write left that found no room isn't taken for a sign
+// TestAWriteOnAFullDiskLeavesNoGarbage: what a write left that found no room isn't taken for a sign
 // that the batch before was synced, when power fails during a shorter try.
-func TestNoRoomLeavesNothingBehind(t *testing.T) {
+func TestAWriteOnAFullDiskLeavesNoGarbage(t *testing.T) {
 	d, o := simdisk.NewMem(0), options()
 	l, _ := mustOpen(t, d, o)
 	appendSync(t, l, 1, promised(1, 0), accepted(1, 1, "value"))
@@ -633,7 +633,7 @@ func TestNoRoomLeavesNothingBehind(t *testing.T) {
 	_, err := l.FinishSync(job)
 	require.ErrorIs(t, err, ErrNoSpace)
 	d.SetCapacity(0)
-	require.NoError(t, l.w.clean())
+	require.NoError(t, l.w.zeroFailedWrite())
 	f, err := d.Open("log/001.tlog")
 	require.NoError(t, err)
 	size, err := f.Size()

@@ -10,9 +10,8 @@ import (
 // windowBytes is how much of a file is read at a time.
 const windowBytes = 256 << 10
 
-// source is where a segment's bytes come from: a file, or one that is read
-// through its compression.
-type source interface {
+// segmentReader gives the uncompressed bytes of a segment.
+type segmentReader interface {
 	ReadAt(p []byte, off int64) (int, error)
 	Size() (int64, error)
 	Close() error
@@ -21,30 +20,30 @@ type source interface {
 // pager reads one file through a window, so that a walk over small batches
 // costs few reads.
 type pager struct {
-	f    source
+	f    segmentReader
 	size int64
 	w    *window
 }
 
-// window is what has been read of a file. Pagers that are used one after the other
-// share one: the reader takes it over.
+// window buffers a part of a file. Pagers that are used in turn share one window, which belongs
+// to the pager that read last.
 type window struct {
-	of    *pager
+	owner *pager
 	start int64
 	buf   []byte
 }
 
-func newPager(f source, w *window) (*pager, error) {
+func newPager(f segmentReader, w *window) (*pager, error) {
 	size, err := f.Size()
 	return &pager{f: f, size: size, w: w}, err
 }
 
-// at returns the n bytes at off, fewer at the end of the file. They are valid
+// bytesAt returns the n bytes at off, fewer at the end of the file. They are valid
 // until the next call of a pager with this window; n is at most windowBytes.
-func (p *pager) at(off int64, n int) ([]byte, error) {
+func (p *pager) bytesAt(off int64, n int) ([]byte, error) {
 	n = int(max(min(int64(n), p.size-off), 0))
 	w := p.w
-	if w.of != p || off < w.start || off+int64(n) > w.start+int64(len(w.buf)) {
+	if w.owner != p || off < w.start || off+int64(n) > w.start+int64(len(w.buf)) {
 		if err := p.fill(off); err != nil {
 			return nil, err
 		}
@@ -53,21 +52,21 @@ func (p *pager) at(off int64, n int) ([]byte, error) {
 	return w.buf[off-w.start:][:n], nil
 }
 
-// forget lets the next read come from the file again. What doesn't check is read twice:
-// a drive may give the bytes of another place, once, and what stands here would be cut as
-// torn, or called damaged for good.
-func (p *pager) forget() { p.w.of = nil }
+// invalidate makes the next read come from the file. Bytes that fail a check are read twice: a
+// drive may return the wrong bytes once, and an intact batch would be cut as torn or recorded as
+// damaged.
+func (p *pager) invalidate() { p.w.owner = nil }
 
 func (p *pager) fill(off int64) error {
-	w, most := p.w, int(max(min(windowBytes, p.size), 1))
-	if w.of = nil; cap(w.buf) < most {
-		w.buf = make([]byte, most)
+	w, size := p.w, int(max(min(windowBytes, p.size), 1))
+	if w.owner = nil; cap(w.buf) < size {
+		w.buf = make([]byte, size)
 	}
-	n, err := p.f.ReadAt(w.buf[:most], off)
+	n, err := p.f.ReadAt(w.buf[:size], off)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
-	w.of, w.start, w.buf = p, off, w.buf[:n]
+	w.owner, w.start, w.buf = p, off, w.buf[:n]
 	return nil
 }
 
@@ -80,24 +79,24 @@ type scanner struct {
 	end     int64
 }
 
-// found is what the scanner met: a batch whose header is intact, or (nil header)
-// bytes that are none.
-type found struct {
+// region is a part of a segment: a batch with an intact header, or (head nil) the bytes between
+// such batches.
+type region struct {
 	off, end int64
 	head     *batchHeader
 	zero     bool // no header: only zeros
 }
 
-// next returns what stands at the scanner's place and moves behind it; false at the end.
-// Bytes that are no header are read twice, all the way to the next one: if that was read
-// wrongly, once, what stands here would be torn instead of damaged, and its loss forgotten.
-func (s *scanner) next() (found, bool, error) {
+// next returns the next region; false at the end. A region without a header is read twice, all
+// the way to the next header. If one wrong read hid that header, a damaged batch would pass for
+// a torn one, and its loss would be forgotten.
+func (s *scanner) next() (region, bool, error) {
 	from := s.off
 	f, more, err := s.nextOnce()
 	if err != nil || !more || f.head != nil {
 		return f, more, err
 	}
-	s.pg.forget()
+	s.pg.invalidate()
 	s.off = from
 	again, more, err := s.nextOnce()
 	again.zero = again.zero && f.zero
@@ -107,12 +106,11 @@ func (s *scanner) next() (found, bool, error) {
 	return again, more, err
 }
 
-// nextOnce resumes behind bytes that are no header at the next page: a damaged length
-// hides nothing.
-func (s *scanner) nextOnce() (found, bool, error) {
-	f := found{off: s.off, zero: true}
+// nextOnce looks for a header at every page, so that a damaged length hides no later batch.
+func (s *scanner) nextOnce() (region, bool, error) {
+	f := region{off: s.off, zero: true}
 	for s.off < s.end {
-		b, err := s.pg.at(s.off, maxBatchHeader)
+		b, err := s.pg.bytesAt(s.off, maxBatchHeader)
 		if err != nil {
 			return f, false, err
 		}
@@ -123,7 +121,7 @@ func (s *scanner) nextOnce() (found, bool, error) {
 			return f, true, nil // the batch is found again at the next call
 		case err == nil:
 			s.off += head.size()
-			return found{off: f.off, end: s.off, head: head}, true, nil
+			return region{off: f.off, end: s.off, head: head}, true, nil
 		}
 		f.zero = f.zero && allZero(b[:min(pageBytes, len(b))])
 		s.off += pageBytes
@@ -132,22 +130,22 @@ func (s *scanner) nextOnce() (found, bool, error) {
 	return f, f.end > f.off, nil
 }
 
-// inspect reads the bodies of a batch and returns the indexes of the records
+// checkBodies reads the bodies of a batch and returns the indexes of the records
 // that are damaged; padding tells whether what lies behind them is.
-func (s *scanner) inspect(f found) (bad []int, padding bool, err error) {
-	if bad, padding, err = s.inspectOnce(f); err != nil || len(bad) == 0 && !padding {
+func (s *scanner) checkBodies(f region) (bad []int, padding bool, err error) {
+	if bad, padding, err = s.checkBodiesOnce(f); err != nil || len(bad) == 0 && !padding {
 		return bad, padding, err
 	}
-	s.pg.forget()
-	again, padded, err := s.inspectOnce(f) // which may go wrong in its turn
+	s.pg.invalidate()
+	again, padded, err := s.checkBodiesOnce(f) // this read may be wrong too, so both must agree
 	bad = slices.DeleteFunc(bad, func(i int) bool { return !slices.Contains(again, i) })
 	return bad, padding && padded, err
 }
 
-func (s *scanner) inspectOnce(f found) (bad []int, padding bool, err error) {
+func (s *scanner) checkBodiesOnce(f region) (bad []int, padding bool, err error) {
 	off := f.off + f.head.length
 	for i, e := range f.head.table {
-		crc, err := s.sum(off, int64(e.length))
+		crc, err := s.checksum(off, int64(e.length))
 		if err != nil {
 			return nil, false, err
 		}
@@ -156,15 +154,15 @@ func (s *scanner) inspectOnce(f found) (bad []int, padding bool, err error) {
 		}
 		off += int64(e.length)
 	}
-	b, err := s.pg.at(off, int(f.end-off))
+	b, err := s.pg.bytesAt(off, int(f.end-off))
 	return bad, err == nil && (!allZero(b) || int64(len(b)) != f.end-off), err
 }
 
-// sum returns the salted CRC of n bytes, which may be more than a window.
-func (s *scanner) sum(off, n int64) (uint32, error) {
+// checksum returns the salted CRC of n bytes, which may be more than a window.
+func (s *scanner) checksum(off, n int64) (uint32, error) {
 	crc := salted(s.salt)
 	for n > 0 {
-		b, err := s.pg.at(off, int(min(n, windowBytes)))
+		b, err := s.pg.bytesAt(off, int(min(n, windowBytes)))
 		if err != nil {
 			return 0, err
 		}
@@ -178,7 +176,7 @@ func (s *scanner) sum(off, n int64) (uint32, error) {
 }
 
 // body reads the bytes of record i of a batch into fresh memory.
-func (s *scanner) body(f found, i int) ([]byte, error) {
+func (s *scanner) body(f region, i int) ([]byte, error) {
 	off := f.off + f.head.length
 	for _, e := range f.head.table[:i] {
 		off += int64(e.length)
@@ -187,7 +185,7 @@ func (s *scanner) body(f found, i int) ([]byte, error) {
 }
 
 // readBody reads one body and checks it, twice if need be.
-func readBody(f source, salt uint64, off int64, e tableEntry) ([]byte, error) {
+func readBody(f segmentReader, salt uint64, off int64, e tableEntry) ([]byte, error) {
 	b := make([]byte, e.length)
 	for range 2 {
 		if _, err := f.ReadAt(b, off); err != nil && !errors.Is(err, io.EOF) {

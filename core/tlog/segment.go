@@ -54,7 +54,7 @@ import (
 //	     …    12  the highest member id that is void, u32, and the instance of the notice
 //	     H     …  zeros up to a multiple of 4096
 //
-// There are two copies because nothing of a segment can be judged without its
+// There are two copies because nothing of a segment can be checked without its
 // salt.
 const (
 	segmentMagic   = "ARKTLOG\n"
@@ -65,7 +65,7 @@ const (
 	segmentFixed   = 145
 	maxName        = 1024 // bytes of a cluster id or a node name
 	maxSegmentHead = segmentFixed + core.MaxGenesisBytes + 2*(2+maxName) + 1 + maxRecords*tableEntryLen +
-		8 + contentLen + 2 + core.MaxSettingBytes + forgottenLen
+		8 + summaryLen + 2 + core.MaxSettingBytes + forgottenLen
 )
 
 // segmentHeader is what both copies say.
@@ -76,44 +76,55 @@ type segmentHeader struct {
 	prev        uint64 // followed segment; 0: none
 	prevLast    uint64 // its last batch
 	replaced    uint64 // 0: none
-	first       uint64 // number of the first batch
-	carried     uint64 // of the last one written by the open; first-1: none
+	firstBatch  uint64 // number of the first batch
+	lastCarried uint64 // the last batch carried from the replaced segment; firstBatch-1: none
 	base        core.Instance
 	state       core.HardState
 	adopted     core.SeatSet
-	chain       uint32
+	prevCRC     uint32
 	genesis     []byte
 	cluster     string
 	node        string
-	before      []tableEntry
+	prevTable   []tableEntry
 
-	// What version 2 added. known tells whether the header has it.
-	known   bool
-	oldest  uint64
-	holds   content // of the segment that this one follows
-	setting []byte
+	// hasSummary says that the header has the following fields, which version 2 added.
+	hasSummary  bool
+	oldest      uint64
+	prevSummary summary // of the segment that this one follows
+	setting     []byte
 
 	forgotten forgotten // what version 3 added
 }
 
-// content is what a segment holds, in short.
-type content struct {
+// forgotten sums up all notices of forgotten promises. Later segment headers repeat it.
+type forgotten struct {
+	present   bool
+	maxVoidID core.MemberID // member ids through this one are void
+	lostAbove core.Instance
+}
+
+func (f *forgotten) merge(g forgotten) {
+	*f = forgotten{f.present || g.present, max(f.maxVoidID, g.maxVoidID), max(f.lostAbove, g.lostAbove)}
+}
+
+// summary says which instances a segment holds, so that a start can skip it.
+type summary struct {
 	min, max core.Instance // of the accepted entries, and of those that are gone; max 0: none
 	entries  uint64
 	notices  bool // a record tells of damage, so the segment is read whole at every start
 }
 
-const contentLen = 25
+const summaryLen = 25
 
-func (c *content) include(i core.Instance) {
+func (c *summary) include(i core.Instance) {
 	if c.max == 0 || i < c.min {
 		c.min = i
 	}
 	c.max = max(c.max, i)
 }
 
-// record takes in one record that is written or was read.
-func (c *content) record(e *tableEntry) {
+// addRecord counts a record that is written or was read.
+func (c *summary) addRecord(e *tableEntry) {
 	switch e.kind {
 	case core.RecordAccepted:
 		c.include(e.instance)
@@ -125,7 +136,7 @@ func (c *content) record(e *tableEntry) {
 	c.notices = c.notices || isNotice(e.kind)
 }
 
-func (c *content) encode(dst []byte) []byte {
+func (c *summary) encode(dst []byte) []byte {
 	dst = le.AppendUint64(le.AppendUint64(dst, uint64(c.min)), uint64(c.max))
 	dst = le.AppendUint64(dst, c.entries)
 	if c.notices {
@@ -134,15 +145,15 @@ func (c *content) encode(dst []byte) []byte {
 	return append(dst, 0)
 }
 
-func (f *fields) content() content {
-	return content{min: core.Instance(f.u64()), max: core.Instance(f.u64()), entries: f.u64(), notices: f.u8() != 0}
+func (f *fields) content() summary {
+	return summary{min: core.Instance(f.u64()), max: core.Instance(f.u64()), entries: f.u64(), notices: f.u8() != 0}
 }
 
 // size returns the length of both copies.
 func (h *segmentHeader) size() int64 {
 	names := 2 + len(h.cluster) + 2 + len(h.node)
-	n := segmentFixed + len(h.genesis) + names + 1 + len(h.before)*tableEntryLen + 8 + contentLen + 2 + len(h.setting)
-	if h.forgotten.is {
+	n := segmentFixed + len(h.genesis) + names + 1 + len(h.prevTable)*tableEntryLen + 8 + summaryLen + 2 + len(h.setting)
+	if h.forgotten.present {
 		n += forgottenLen
 	}
 	return 2 * padded(int64(n))
@@ -150,31 +161,31 @@ func (h *segmentHeader) size() int64 {
 
 // encode returns both copies, padded.
 func (h *segmentHeader) encode() []byte {
-	form := segmentForm
-	if !h.forgotten.is {
-		form.version = 2
+	format := segmentFormat
+	if !h.forgotten.present {
+		format.version = 2
 	}
-	b := append(form.begin(), 1)
+	b := append(format.begin(), 1)
 	for _, x := range []uint64{h.number, h.salt} {
 		b = le.AppendUint64(b, x)
 	}
 	b = append(b, h.incarnation[:]...)
-	for _, x := range []uint64{h.prev, h.prevLast, h.replaced, h.first, h.carried, uint64(h.base)} {
+	for _, x := range []uint64{h.prev, h.prevLast, h.replaced, h.firstBatch, h.lastCarried, uint64(h.base)} {
 		b = le.AppendUint64(b, x)
 	}
 	b = appendHardState(b, h.state)
 	b = le.AppendUint64(b, uint64(h.adopted))
-	b = le.AppendUint32(b, h.chain)
+	b = le.AppendUint32(b, h.prevCRC)
 	b = append(le.AppendUint32(b, uint32(len(h.genesis))), h.genesis...)
 	b = appendStr(appendStr(b, h.cluster), h.node)
-	b = append(b, byte(len(h.before)))
-	b = appendTable(b, h.before)
-	b = h.holds.encode(le.AppendUint64(b, h.oldest))
+	b = append(b, byte(len(h.prevTable)))
+	b = appendTable(b, h.prevTable)
+	b = h.prevSummary.encode(le.AppendUint64(b, h.oldest))
 	b = appendStr(b, string(h.setting))
-	if f := h.forgotten; f.is {
-		b = le.AppendUint64(le.AppendUint32(b, uint32(f.id)), uint64(f.above))
+	if f := h.forgotten; f.present {
+		b = le.AppendUint64(le.AppendUint32(b, uint32(f.maxVoidID)), uint64(f.lostAbove))
 	}
-	return segmentForm.twice(segmentForm.end(b))
+	return segmentFormat.withSecondCopy(segmentFormat.end(b))
 }
 
 var errSegment = errors.New("no segment header")
@@ -182,11 +193,11 @@ var errSegment = errors.New("no segment header")
 // errNewerSegment marks a copy that says it is of a newer format.
 var errNewerSegment = errors.New("segment header of a newer format")
 
-var segmentForm = head{magic: segmentMagic, version: segmentVersion, fixed: segmentFixed, max: maxSegmentHead, none: errSegment}
+var segmentFormat = headerFormat{magic: segmentMagic, version: segmentVersion, minLen: segmentFixed, maxLen: maxSegmentHead, errInvalid: errSegment}
 
 // decodeSegmentHeader reads one copy; size is its padded length.
 func decodeSegmentHeader(b []byte, which byte) (h *segmentHeader, size int64, err error) {
-	f, length, version, err := segmentForm.open(b)
+	f, length, version, err := segmentFormat.open(b)
 	if err == nil {
 		err = f.copyNumber(which)
 	}
@@ -194,13 +205,13 @@ func decodeSegmentHeader(b []byte, which byte) (h *segmentHeader, size int64, er
 		return nil, 0, err
 	}
 	h = &segmentHeader{number: f.u64(), salt: f.u64(), incarnation: f.incarnation(), prev: f.u64(),
-		prevLast: f.u64(), replaced: f.u64(), first: f.u64(), carried: f.u64(), base: core.Instance(f.u64()),
-		state: f.hardState(), adopted: core.SeatSet(f.u64()), chain: f.u32()}
+		prevLast: f.u64(), replaced: f.u64(), firstBatch: f.u64(), lastCarried: f.u64(), base: core.Instance(f.u64()),
+		state: f.hardState(), adopted: core.SeatSet(f.u64()), prevCRC: f.u32()}
 	h.genesis = append([]byte(nil), f.take(int(f.u32()))...)
 	h.cluster, h.node = f.str(), f.str()
-	h.before = f.table(int(f.u8()))
+	h.prevTable = f.table(int(f.u8()))
 	if version > 1 {
-		h.known, h.oldest, h.holds = true, f.u64(), f.content()
+		h.hasSummary, h.oldest, h.prevSummary = true, f.u64(), f.content()
 		h.setting = append([]byte(nil), f.take(int(f.u16()))...)
 	}
 	if version > 2 {
@@ -214,36 +225,36 @@ func decodeSegmentHeader(b []byte, which byte) (h *segmentHeader, size int64, er
 }
 
 func (h *segmentHeader) check() error {
-	if h.number == 0 || h.number > maxNumber || h.first == 0 || h.carried > maxNumber || h.carried+1 < h.first || h.prev >= h.number || h.replaced >= h.number {
+	if h.number == 0 || h.number > maxNumber || h.firstBatch == 0 || h.lastCarried > maxNumber || h.lastCarried+1 < h.firstBatch || h.prev >= h.number || h.replaced >= h.number {
 		return fmt.Errorf("%w: segment %d follows %d, replaces %d, batches %d to %d", errSegment,
-			h.number, h.prev, h.replaced, h.first, h.carried)
+			h.number, h.prev, h.replaced, h.firstBatch, h.lastCarried)
 	}
-	if !saneState(h.state) || len(h.before) > maxRecords || h.base > maxInstance+1 ||
-		len(h.setting) > core.MaxSettingBytes || h.forgotten.above > maxInstance {
+	if !saneState(h.state) || len(h.prevTable) > maxRecords || h.base > maxInstance+1 ||
+		len(h.setting) > core.MaxSettingBytes || h.forgotten.lostAbove > maxInstance {
 		return fmt.Errorf("%w: state", errSegment)
 	}
-	if h.oldest > h.number || h.holds.min > h.holds.max || h.holds.max > maxInstance {
-		return fmt.Errorf("%w: oldest segment %d, instances %d to %d before", errSegment, h.oldest, h.holds.min, h.holds.max)
+	if h.oldest > h.number || h.prevSummary.min > h.prevSummary.max || h.prevSummary.max > maxInstance {
+		return fmt.Errorf("%w: oldest segment %d, instances %d to %d before", errSegment, h.oldest, h.prevSummary.min, h.prevSummary.max)
 	}
-	return checkTable(h.before)
+	return checkTable(h.prevTable)
 }
 
-// headFound is what a segment file's beginning gave.
-type headFound struct {
+// parsedHeader is a segment's header as it was read from the file.
+type parsedHeader struct {
 	segmentHeader
-	batches int64    // offset of the first batch
-	damage  []string // what is wrong with one of the copies
+	batchesOffset int64    // offset of the first batch
+	damage        []string // what is wrong with one of the copies
 }
 
 // readSegmentHeader returns what the intact copies say. An error wraps
 // errSegment when no copy is readable, errNewerSegment for a newer format, or
 // is the disk's.
-func readSegmentHeader(f source) (*headFound, error) {
+func readSegmentHeader(f segmentReader) (*parsedHeader, error) {
 	return readSegmentHeaderInto(make([]byte, 2*pageBytes), f)
 }
 
 // readSegmentHeaderInto is readSegmentHeader with two pages of memory to read into.
-func readSegmentHeaderInto(front []byte, f source) (*headFound, error) {
+func readSegmentHeaderInto(front []byte, f segmentReader) (*parsedHeader, error) {
 	const window = 2 * (maxSegmentHead + pageBytes) / pageBytes * pageBytes
 	size, err := f.Size()
 	if err != nil {
@@ -259,9 +270,9 @@ func readSegmentHeaderInto(front []byte, f source) (*headFound, error) {
 	if err != nil && !errors.Is(err, disk.ErrIO) {
 		return nil, err
 	}
-	found, none := findSegmentHeader(b)
-	if none != nil {
-		return nil, cmp.Or(err, none)
+	found, notFound := findSegmentHeader(b)
+	if notFound != nil {
+		return nil, cmp.Or(err, notFound)
 	}
 	return found, nil
 }
@@ -269,7 +280,7 @@ func readSegmentHeaderInto(front []byte, f source) (*headFound, error) {
 // readFront fills b with the first bytes of a file, and cuts it if there are fewer. With
 // disk.ErrIO it returns what the drive can read of them, a page at a time: what stands there
 // twice was written and synced as one, so the copy that is left says all that the other did.
-func readFront(f source, b []byte) ([]byte, error) {
+func readFront(f segmentReader, b []byte) ([]byte, error) {
 	got, err := f.ReadAt(b, 0)
 	if errors.Is(err, disk.ErrIO) {
 		clear(b)
@@ -287,11 +298,11 @@ func readFront(f source, b []byte) ([]byte, error) {
 }
 
 // findSegmentHeader looks for the copies in the first bytes of a file.
-func findSegmentHeader(b []byte) (*headFound, error) {
+func findSegmentHeader(b []byte) (*parsedHeader, error) {
 	one, size, err1 := decodeSegmentHeader(b, 1)
 	if err1 == nil {
-		found := &headFound{segmentHeader: *one, batches: 2 * size}
-		if segmentForm.repeats(b[:size], b[size:]) {
+		found := &parsedHeader{segmentHeader: *one, batchesOffset: 2 * size}
+		if segmentFormat.isSecondCopy(b[:size], b[size:]) {
 			return found, nil
 		}
 		if _, _, err2 := decodeSegmentHeader(b[size:], 2); err2 != nil {
@@ -301,7 +312,7 @@ func findSegmentHeader(b []byte) (*headFound, error) {
 	}
 	for at := int64(pageBytes); at+pageBytes <= int64(len(b)); at += pageBytes {
 		if two, size, err := decodeSegmentHeader(b[at:], 2); err == nil && size == at {
-			return &headFound{segmentHeader: *two, batches: 2 * size,
+			return &parsedHeader{segmentHeader: *two, batchesOffset: 2 * size,
 				damage: []string{fmt.Sprintf("first copy of the header: %v", err1)}}, nil
 		}
 	}

@@ -26,7 +26,7 @@ type Stats struct {
 // Stats returns figures as of now.
 func (l *Log) Stats() Stats {
 	s := Stats{Segments: len(l.segments), First: l.first, Last: l.last, Base: l.base, DurableBatches: l.batches,
-		Waiting: len(l.queue.recs), Reserve: l.space.reserve, Full: l.space.full, Damage: slices.Concat(l.hurt, l.found)}
+		Waiting: len(l.queue.recs), Reserve: l.space.hasReserve, Full: l.space.full, Damage: slices.Concat(l.startDamage, l.readDamage)}
 	for i := range l.segments {
 		k := &l.segments[i]
 		s.Bytes += k.bytes

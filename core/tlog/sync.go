@@ -10,37 +10,37 @@ import (
 
 // SyncJob makes one batch durable. It is the Log's again after FinishSync.
 type SyncJob struct {
-	w     *writer
-	recs  []core.Record
-	state core.HardState
-	whole core.Position // newest append that is durable with this batch; 0: no news
-	taken taken
-	seal  bool
+	w         *writer
+	recs      []core.Record
+	state     core.HardState
+	completes core.Position // the newest append that this batch completes; 0: none
+	prefix    queuePrefix
+	isMarker  bool
 
-	reserve bool // there is a reserve to give up
-	gaveUp  bool
+	hasReserve      bool // the job may release the reserve
+	releasedReserve bool
 
-	at  placed
-	err error
-	ran bool
+	placement placement
+	err       error
+	ran       bool
 }
 
 // Run writes and syncs, on any goroutine. It rolls to a new segment first when
-// the newest one is full, and gives up the reserve when the disk is.
+// the newest one is full, and releases the reserve when the disk is.
 func (j *SyncJob) Run() {
 	j.ran = true
-	j.at, j.err = j.w.commit(j.recs, j.state)
-	if !noSpace(j.err) || !j.reserve {
+	j.placement, j.err = j.w.writeAndSync(j.recs, j.state)
+	if !isNoSpace(j.err) || !j.hasReserve {
 		return
 	}
-	j.gaveUp = true
-	if j.err = j.w.giveUpReserve(); j.err == nil {
-		j.at, j.err = j.w.commit(j.recs, j.state)
+	j.releasedReserve = true
+	if j.err = j.w.releaseReserve(); j.err == nil {
+		j.placement, j.err = j.w.writeAndSync(j.recs, j.state)
 	}
 }
 
-// giveUpReserve makes room on a full disk.
-func (w *writer) giveUpReserve() error {
+// releaseReserve removes the reserve file, to free space on a full disk.
+func (w *writer) releaseReserve() error {
 	err := w.d.Remove(join(w.opts.Dir, reserveName))
 	if errors.Is(err, disk.ErrNotExist) {
 		return nil
@@ -50,38 +50,38 @@ func (w *writer) giveUpReserve() error {
 
 // NextSync makes a batch of what was appended (of at most 128 records; the rest
 // waits for the next) and hands out the job that makes it durable. It returns
-// nil when nothing waits, when a job is out, or after a failure.
+// nil when nothing waits, when a job is in flight, or after a failure.
 func (l *Log) NextSync() *SyncJob {
-	if l.out || l.failed || l.queue.empty() {
+	if l.writerLent || l.failed || l.queue.empty() {
 		return nil
 	}
-	recs, state, whole, taken := l.queue.peek(l.job.recs[:0], l.w.state.Commit, l.opts.BatchBytes)
-	l.handOut(SyncJob{recs: recs, state: state, whole: whole, taken: taken})
+	recs, state, completes, prefix := l.queue.peek(l.job.recs[:0], l.w.state.Commit, l.opts.BatchBytes)
+	l.prepareSync(SyncJob{recs: recs, state: state, completes: completes, prefix: prefix})
 	return &l.job
 }
 
-// NextSeal hands out the job that writes an empty batch behind the newest one,
-// which shows later that this one was synced. It returns nil if the newest batch
-// is a seal, if anything waits or is out, or after a failure. The caller asks
-// when nothing was appended for a second.
+// NextSeal returns the job that writes a sync marker: an empty batch that proves to a later
+// start that the batch before it was synced. It returns nil if the newest batch is a sync
+// marker, if an append is queued or a job in flight, or after a failure. The caller asks when
+// nothing was appended for a second.
 func (l *Log) NextSeal() *SyncJob {
-	if l.out || l.failed || l.sealed || !l.queue.empty() {
+	if l.writerLent || l.failed || l.endsWithMarker || !l.queue.empty() {
 		return nil
 	}
-	l.handOut(SyncJob{recs: l.job.recs[:0], state: l.w.state, seal: true})
+	l.prepareSync(SyncJob{recs: l.job.recs[:0], state: l.w.state, isMarker: true})
 	return &l.job
 }
 
-func (l *Log) handOut(j SyncJob) {
+func (l *Log) prepareSync(j SyncJob) {
 	l.lendWriter()
-	j.w, j.reserve = l.w, l.space.reserve
+	j.w, j.hasReserve = l.w, l.space.hasReserve
 	l.job = j
 }
 
 // lendWriter gives the writer to a job, with what the next segment has to say.
 func (l *Log) lendWriter() {
-	l.out = true
-	l.w.base, l.w.oldest, l.w.ahead = l.base, l.oldest(), l.space.ahead
+	l.writerLent = true
+	l.w.base, l.w.oldest, l.w.hasAhead = l.base, l.oldest(), l.space.hasAhead
 }
 
 // FinishSync takes the job back, and returns the position through which all
@@ -91,57 +91,57 @@ func (l *Log) lendWriter() {
 // error it stops for good: nothing is known about what the failed sync covered,
 // and it isn't tried again.
 func (l *Log) FinishSync(j *SyncJob) (durable core.Position, err error) {
-	if !l.out || j != &l.job || !j.ran {
+	if !l.writerLent || j != &l.job || !j.ran {
 		assertf("a sync job came back that isn't out, or didn't run")
 	}
-	l.takeWriter()
-	if j.gaveUp {
-		l.space.reserve = false
+	l.reclaimWriter()
+	if j.releasedReserve {
+		l.space.hasReserve = false
 	}
 	clear(j.recs) // lets go of the bytes: those that are needed are in the queue
-	if noSpace(j.err) {
-		l.space.ranOut()
+	if isNoSpace(j.err) {
+		l.space.writeFailed()
 		return l.durable, fmt.Errorf("%w: %w", ErrNoSpace, j.err)
 	}
 	if j.err != nil {
 		l.failed = true
 		return l.durable, j.err
 	}
-	l.space.foundRoom(j.gaveUp, l.opts.Reserve)
-	if j.whole != 0 {
-		l.durable = j.whole
+	l.space.writeSucceeded(j.releasedReserve, l.opts.Reserve)
+	if j.completes != 0 {
+		l.durable = j.completes
 	}
-	l.takeNotices(j)
-	l.queue.drop(j.taken)
-	l.sealed = j.seal
+	l.applyNotices(j)
+	l.queue.drop(j.prefix)
+	l.endsWithMarker = j.isMarker
 	l.batches++
-	l.written += j.at.end - j.at.off
-	l.placedBatch(j.at)
+	l.written += j.placement.end - j.placement.off
+	l.addBatch(j.placement)
 	l.cache.trim(l.opts.CacheBytes, l.durable)
 	return l.durable, nil
 }
 
-// takeNotices takes in that a node wrote down what it has forgotten, or that it holds
-// again what damage had taken.
-func (l *Log) takeNotices(j *SyncJob) {
-	for i := range l.queue.recs[:j.taken.records] {
+// applyNotices updates the damage by the node's own notices in a durable batch: RecordForgotten
+// and RecordHealed.
+func (l *Log) applyNotices(j *SyncJob) {
+	for i := range l.queue.recs[:j.prefix.records] {
 		switch r := &l.queue.recs[i]; r.Kind {
 		case core.RecordForgotten:
 			l.damage = l.damage.clone()
-			l.damage.forget(r.Instance, r.Ballot.Member, place{j.at.segment, j.at.end})
+			l.damage.addForgotten(r.Instance, r.Ballot.Member, address{j.placement.segment, j.placement.end})
 		case core.RecordHealed:
 			l.damage = l.damage.clone()
 			l.damage.heal(r.Instance)
-			l.hurt = nil
+			l.startDamage = nil
 		default: // no notice of a node
 		}
 	}
 }
 
-// takeWriter takes the writer back from a job.
-func (l *Log) takeWriter() {
-	l.out, l.repeats = false, l.w.head.forgotten.is
-	if l.w.used {
-		l.space.ahead, l.w.used = false, false
+// reclaimWriter takes the writer back from a job.
+func (l *Log) reclaimWriter() {
+	l.writerLent, l.headerHasForgotten = false, l.w.head.forgotten.present
+	if l.w.usedAhead {
+		l.space.hasAhead, l.w.usedAhead = false, false
 	}
 }

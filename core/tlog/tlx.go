@@ -14,7 +14,7 @@ import (
 // A compressed segment is a file NNN.tlx. It stands for the bytes of NNN.tlog:
 // a reader sees those, at the offsets that they had, with all their
 // checksums. It holds a header twice, each copy padded with zeros to a multiple
-// of 4096, and then the frames, back to back. A copy of the header is
+// of 4096, and then the blocks, back to back. A copy of the header is
 //
 //	offset  size  field
 //	     0     8  magic "ARKTLX2\n"
@@ -26,34 +26,33 @@ import (
 //	    29     8  length of the segment, uncompressed
 //	    37     4  B, length of the segment's own header, both copies
 //	    41     4  c, length of that, compressed
-//	    45     4  n, number of frames
-//	    49   8·n  for each frame: its length (u32), and its CRC32C (u32), begun
+//	    45     4  n, number of blocks
+//	    49   8·n  for each block: its length (u32), and its CRC32C (u32), begun
 //	              with the number of the segment
 //	     …     c  the segment's own header, compressed
 //	     H     …  zeros
 //
-// Frame k (from 0) is the segment's bytes B+k·F and on, F of them (the last frame: what
-// is left), compressed on its own, so that a read needs one or two. The compression is
-// S2's block format. F is 2^20. Since version 2 it is halved, down to 2^12, until it is an
-// eighth of the segment's length at most: so whatever happens between two frames happens
-// with segments of any size.
+// Block k (from 0) holds the F bytes of the segment from B+k·F on; the last block holds the
+// rest. Each is compressed on its own, in S2's block format, so that a read needs one or two. F
+// is 2^20. Since version 2 it is halved, down to 2^12, until it is at most an eighth of the
+// segment's length: so small segments, as in tests, have several blocks too.
 //
-// A frame that fails its checksum is never decompressed. It reads as zeros, which
+// A block that fails its checksum is never decompressed. It reads as zeros, which
 // the checksums of the batches take for what they are: damage.
 const (
 	compressedMagic   = "ARKTLX2\n"
 	compressedVersion = 2
 	compressedFixed   = 49
-	frameBytes        = 1 << 20
-	minFrameBytes     = 1 << 12
-	maxFrames         = 1 << 14
-	maxOwnHeader      = 2 * (maxSegmentHead + pageBytes) // the segment's, both copies
+	blockBytes        = 1 << 20
+	minBlockBytes     = 1 << 12
+	maxBlocks         = 1 << 14
+	maxRawHeader      = 2 * (maxSegmentHead + pageBytes) // the segment's, both copies
 	// maxCompressedHead is far above any header of ours.
-	maxCompressedHead = compressedFixed + 8*maxFrames + 2*maxOwnHeader
+	maxCompressedHead = compressedFixed + 8*maxBlocks + 2*maxRawHeader
 )
 
-// frame says where a frame is.
-type frame struct {
+// block locates one compressed block in the file. Reports of damage call it a "frame".
+type block struct {
 	off    int64
 	length uint32
 	crc    uint32
@@ -61,47 +60,49 @@ type frame struct {
 
 // compressedHead is what both copies of the header say.
 type compressedHead struct {
-	number uint64
-	raw    int64  // length of the segment
-	every  int64  // length of a frame, uncompressed
-	own    []byte // the segment's own header
-	frames []frame
+	number     uint64
+	rawBytes   int64  // length of the segment
+	blockBytes int64  // length of a block, uncompressed
+	rawHeader  []byte // the segment's own header
+	blocks     []block
 }
 
 // newCompressedHead begins the header of a segment of raw bytes.
 func newCompressedHead(version uint32, number uint64, raw int64) compressedHead {
-	h := compressedHead{number: number, raw: raw, every: frameBytes}
-	for version > 1 && h.every > max(raw/8, minFrameBytes) {
-		h.every /= 2
+	h := compressedHead{number: number, rawBytes: raw, blockBytes: blockBytes}
+	for version > 1 && h.blockBytes > max(raw/8, minBlockBytes) {
+		h.blockBytes /= 2
 	}
 	return h
 }
 
-// count returns how many frames there are behind a header of own bytes.
-func (h *compressedHead) count(own int64) int64 { return (h.raw - own + h.every - 1) / h.every }
+// blockCount returns how many blocks follow a segment header of the given length.
+func (h *compressedHead) blockCount(headerLen int64) int64 {
+	return (h.rawBytes - headerLen + h.blockBytes - 1) / h.blockBytes
+}
 
-// length returns how many bytes the uncompressed frame k has.
-func (h *compressedHead) length(k int) int {
-	return int(min(h.raw-int64(len(h.own))-int64(k)*h.every, h.every))
+// blockLen returns how many bytes the uncompressed block k has.
+func (h *compressedHead) blockLen(k int) int {
+	return int(min(h.rawBytes-int64(len(h.rawHeader))-int64(k)*h.blockBytes, h.blockBytes))
 }
 
 // encode returns both copies, padded.
 func (h *compressedHead) encode() []byte {
-	own := s2.Encode(nil, h.own)
-	b := append(compressedForm.begin(), 1)
-	b = le.AppendUint64(le.AppendUint64(b, h.number), uint64(h.raw))
-	for _, n := range []int{len(h.own), len(own), len(h.frames)} {
+	packed := s2.Encode(nil, h.rawHeader)
+	b := append(compressedFormat.begin(), 1)
+	b = le.AppendUint64(le.AppendUint64(b, h.number), uint64(h.rawBytes))
+	for _, n := range []int{len(h.rawHeader), len(packed), len(h.blocks)} {
 		b = le.AppendUint32(b, uint32(n))
 	}
-	for _, f := range h.frames {
+	for _, f := range h.blocks {
 		b = le.AppendUint32(le.AppendUint32(b, f.length), f.crc)
 	}
-	b = append(b, own...)
-	return compressedForm.twice(compressedForm.end(b))
+	b = append(b, packed...)
+	return compressedFormat.withSecondCopy(compressedFormat.end(b))
 }
 
-var compressedForm = head{magic: compressedMagic, version: compressedVersion, fixed: compressedFixed,
-	max: maxCompressedHead, none: errSegment}
+var compressedFormat = headerFormat{magic: compressedMagic, version: compressedVersion, minLen: compressedFixed,
+	maxLen: maxCompressedHead, errInvalid: errSegment}
 
 // decodeCompressedHead reads one copy; size is its padded length. Its errors are
 // those of a segment's header.
@@ -110,7 +111,7 @@ func decodeCompressedHead(b []byte, which byte) (h *compressedHead, size int64, 
 	if err != nil {
 		return nil, 0, err
 	}
-	if h.own, err = s2.Decode(nil, packed); err != nil {
+	if h.rawHeader, err = s2.Decode(nil, packed); err != nil {
 		return nil, 0, fmt.Errorf("%w: the segment's own: %w", errSegment, err)
 	}
 	return h, size, nil
@@ -119,7 +120,7 @@ func decodeCompressedHead(b []byte, which byte) (h *compressedHead, size int64, 
 // checkCompressedHead reads one copy, but doesn't unpack the segment's own header: the
 // checksum vouches for it.
 func checkCompressedHead(b []byte, which byte) (h *compressedHead, packed []byte, size int64, err error) {
-	f, length, version, err := compressedForm.open(b)
+	f, length, version, err := compressedFormat.open(b)
 	if err == nil {
 		err = f.copyNumber(which)
 	}
@@ -128,38 +129,38 @@ func checkCompressedHead(b []byte, which byte) (h *compressedHead, packed []byte
 	}
 	head := newCompressedHead(version, f.u64(), int64(f.u64()))
 	h = &head
-	own, inFile, n := int64(f.u32()), int(f.u32()), int64(f.u32())
+	headerLen, inFile, n := int64(f.u32()), int(f.u32()), int64(f.u32())
 	size = padded(int64(length))
-	if own > maxOwnHeader || h.raw < own || h.raw > maxFrames*frameBytes || n != h.count(own) || n*8 > int64(len(f.b)) {
-		return nil, nil, 0, fmt.Errorf("%w: %d frames for %d bytes behind %d", errSegment, n, h.raw, own)
+	if headerLen > maxRawHeader || h.rawBytes < headerLen || h.rawBytes > maxBlocks*blockBytes || n != h.blockCount(headerLen) || n*8 > int64(len(f.b)) {
+		return nil, nil, 0, fmt.Errorf("%w: %d frames for %d bytes behind %d", errSegment, n, h.rawBytes, headerLen)
 	}
 	off := 2 * size
-	h.frames = make([]frame, n)
-	for k := range h.frames {
-		h.frames[k] = frame{off, f.u32(), f.u32()}
-		off += int64(h.frames[k].length)
+	h.blocks = make([]block, n)
+	for k := range h.blocks {
+		h.blocks[k] = block{off, f.u32(), f.u32()}
+		off += int64(h.blocks[k].length)
 	}
 	packed = f.take(inFile)
-	if got, err := s2.DecodedLen(packed); f.bad || len(f.b) != 0 || err != nil || int64(got) != own {
+	if got, err := s2.DecodedLen(packed); f.bad || len(f.b) != 0 || err != nil || int64(got) != headerLen {
 		return nil, nil, 0, fmt.Errorf("%w: the segment's own", errSegment)
 	}
 	return h, packed, size, nil
 }
 
-// compressed is a compressed segment that is read.
-type compressed struct {
+// compressedReader is the segmentReader of a compressed segment.
+type compressedReader struct {
 	*compressedHead
-	f      disk.File
-	bytes  int64
-	damage []string // found so far
-	at     int      // frame in buf; -1: none
-	buf    []byte
-	packed []byte
+	f           disk.File
+	bytes       int64
+	damage      []string // found so far
+	loadedBlock int      // block in buf; -1: none
+	buf         []byte
+	packed      []byte
 }
 
 // openCompressed reads the header of a compressed segment. It takes the file over.
-func openCompressed(f disk.File) (*compressed, error) {
-	c := &compressed{f: f, at: -1}
+func openCompressed(f disk.File) (*compressedReader, error) {
+	c := &compressedReader{f: f, loadedBlock: -1}
 	err := c.readHead()
 	if errors.Is(err, errSegment) { // one read has both copies: it may have been wrong
 		err = c.readHead()
@@ -171,7 +172,7 @@ func openCompressed(f disk.File) (*compressed, error) {
 	return c, nil
 }
 
-func (c *compressed) readHead() (err error) {
+func (c *compressedReader) readHead() (err error) {
 	if c.bytes, err = c.f.Size(); err != nil {
 		return err
 	}
@@ -180,19 +181,19 @@ func (c *compressed) readHead() (err error) {
 		if err != nil && !errors.Is(err, disk.ErrIO) {
 			return err
 		}
-		found, none := c.findHead(b)
+		found, notFound := c.findHead(b)
 		if found {
 			return nil
 		}
 		if n >= min(c.bytes, 2*(maxCompressedHead+pageBytes)) {
-			return cmp.Or(err, none)
+			return cmp.Or(err, notFound)
 		}
 	}
 }
 
 // findHead looks for the copies in the first bytes of the file. It reports false if they
 // aren't there, or if more bytes may show the second one.
-func (c *compressed) findHead(b []byte) (found bool, err error) {
+func (c *compressedReader) findHead(b []byte) (found bool, err error) {
 	one, size, err1 := decodeCompressedHead(b, 1)
 	if err1 == nil {
 		c.compressedHead = one
@@ -215,22 +216,22 @@ func (c *compressed) findHead(b []byte) (found bool, err error) {
 }
 
 // Size implements source: the uncompressed length.
-func (c *compressed) Size() (int64, error) { return c.raw, nil }
+func (c *compressedReader) Size() (int64, error) { return c.rawBytes, nil }
 
 // Close implements source.
-func (c *compressed) Close() error { return c.f.Close() }
+func (c *compressedReader) Close() error { return c.f.Close() }
 
 // ReadAt implements source.
-func (c *compressed) ReadAt(p []byte, off int64) (int, error) {
+func (c *compressedReader) ReadAt(p []byte, off int64) (int, error) {
 	n := 0
-	for n < len(p) && off < c.raw {
-		from := c.own
-		if own := int64(len(c.own)); off >= own {
-			k := (off - own) / c.every
+	for n < len(p) && off < c.rawBytes {
+		from := c.rawHeader
+		if headerLen := int64(len(c.rawHeader)); off >= headerLen {
+			k := (off - headerLen) / c.blockBytes
 			if err := c.load(int(k)); err != nil {
 				return n, err
 			}
-			from = c.buf[off-own-k*c.every:]
+			from = c.buf[off-headerLen-k*c.blockBytes:]
 		} else {
 			from = from[off:]
 		}
@@ -243,16 +244,16 @@ func (c *compressed) ReadAt(p []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// load brings frame k into buf: zeros where it is damaged. It reads twice if need be: a
+// load brings block k into buf: zeros where it is damaged. It reads twice if need be: a
 // caller that doesn't trust the result, and asks again, gets the same.
-func (c *compressed) load(k int) error {
-	if c.at == k {
+func (c *compressedReader) load(k int) error {
+	if c.loadedBlock == k {
 		return nil
 	}
-	c.at = -1
-	f, length := c.frames[k], c.length(k)
+	c.loadedBlock = -1
+	f, length := c.blocks[k], c.blockLen(k)
 	if cap(c.buf) < length {
-		c.buf = make([]byte, length) // a small segment has one small frame
+		c.buf = make([]byte, length) // a small segment has one small block
 	}
 	c.buf = c.buf[:length]
 	ok, err := c.unpack(f)
@@ -266,13 +267,13 @@ func (c *compressed) load(k int) error {
 		clear(c.buf)
 		c.damage = append(c.damage, fmt.Sprintf("frame %d at offset %d, %d bytes: checksum", k, f.off, f.length))
 	}
-	c.at = k
+	c.loadedBlock = k
 	return nil
 }
 
-// unpack reads a frame into buf, and reports whether it is in order.
-func (c *compressed) unpack(f frame) (bool, error) {
-	if int(f.length) > s2.MaxEncodedLen(frameBytes) {
+// unpack reads a block into buf, and reports whether it is in order.
+func (c *compressedReader) unpack(f block) (bool, error) {
+	if int(f.length) > s2.MaxEncodedLen(blockBytes) {
 		return false, nil
 	}
 	c.packed = append(c.packed[:0], make([]byte, f.length)...)
@@ -287,38 +288,38 @@ func (c *compressed) unpack(f frame) (bool, error) {
 	return err == nil, nil
 }
 
-// openedSource is a segment's file, compressed or not.
-type openedSource struct {
-	source
-	file  *restingFile
+// segmentFile is a segment's file, compressed or not.
+type segmentFile struct {
+	segmentReader
+	file  *reopeningFile
 	name  string
 	tlx   bool
 	bytes int64 // on the disk
 }
 
-// rest gives back the file, and the memory for frames, until the next read: a start looks
-// at more segments than a process may have open.
-func (o *openedSource) rest() {
-	o.file.rest()
-	if c, ok := o.source.(*compressed); ok {
-		c.at, c.buf, c.packed = -1, nil, nil
+// suspend closes the file and frees the block buffers until the next read: a start visits more
+// segments than a process may have open.
+func (o *segmentFile) suspend() {
+	o.file.suspend()
+	if c, ok := o.segmentReader.(*compressedReader); ok {
+		c.loadedBlock, c.buf, c.packed = -1, nil, nil
 	}
 }
 
-// restingFile is a file that can be closed and is opened again by the next read.
-type restingFile struct {
-	disk.File // nil: it rests
+// reopeningFile is a file that can be closed and is opened again by the next read.
+type reopeningFile struct {
+	disk.File // nil: suspended
 	d         disk.Disk
 	path      string
 }
 
-func (f *restingFile) rest() {
+func (f *reopeningFile) suspend() {
 	closeQuietly(f)
 	f.File = nil
 }
 
 // ReadAt implements source.
-func (f *restingFile) ReadAt(p []byte, off int64) (int, error) {
+func (f *reopeningFile) ReadAt(p []byte, off int64) (int, error) {
 	if f.File == nil {
 		file, err := f.d.Open(f.path)
 		if err != nil {
@@ -330,21 +331,21 @@ func (f *restingFile) ReadAt(p []byte, off int64) (int, error) {
 }
 
 // Close implements source.
-func (f *restingFile) Close() error {
+func (f *reopeningFile) Close() error {
 	if f.File == nil {
 		return nil
 	}
 	return f.File.Close()
 }
 
-// openSource opens a segment. While a running log compresses it, both files are
+// openSegmentFile opens a segment. While a running log compresses it, both files are
 // there or the compressed one is. disk.ErrNotExist if neither is.
-func openSource(d disk.Disk, dir string, number uint64) (*openedSource, error) {
+func openSegmentFile(d disk.Disk, dir string, number uint64) (*segmentFile, error) {
 	name := segmentName(number)
-	f, err := openResting(d, join(dir, name))
+	f, err := openReopening(d, join(dir, name))
 	if errors.Is(err, disk.ErrNotExist) {
 		name = compressedName(number)
-		if f, err = openResting(d, join(dir, name)); err != nil {
+		if f, err = openReopening(d, join(dir, name)); err != nil {
 			return nil, err
 		}
 		c, err := openCompressed(f)
@@ -356,7 +357,7 @@ func openSource(d disk.Disk, dir string, number uint64) (*openedSource, error) {
 		case err != nil:
 			return nil, err
 		}
-		return &openedSource{c, f, name, true, c.bytes}, nil
+		return &segmentFile{c, f, name, true, c.bytes}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -366,10 +367,10 @@ func openSource(d disk.Disk, dir string, number uint64) (*openedSource, error) {
 		closeQuietly(f)
 		return nil, err
 	}
-	return &openedSource{f, f, name, false, size}, nil
+	return &segmentFile{f, f, name, false, size}, nil
 }
 
-func openResting(d disk.Disk, path string) (*restingFile, error) {
+func openReopening(d disk.Disk, path string) (*reopeningFile, error) {
 	f, err := d.Open(path)
-	return &restingFile{f, d, path}, err
+	return &reopeningFile{f, d, path}, err
 }

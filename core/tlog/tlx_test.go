@@ -20,7 +20,7 @@ import (
 )
 
 // compressedLog returns the disk of a log whose first two segments are compressed,
-// the first of them in several frames, and what it holds.
+// the first of them in several blocks, and what it holds.
 func compressedLog(t testing.TB) (*simdisk.Mem, Options, []core.Entry) {
 	t.Helper()
 	d := simdisk.NewMem(0)
@@ -31,7 +31,7 @@ func compressedLog(t testing.TB) (*simdisk.Mem, Options, []core.Entry) {
 	for i := 1; i <= 16; i++ {
 		n := 60
 		if i == 5 {
-			n = 60_000 // goes on into a second frame
+			n = 60_000 // goes on into a second block
 		}
 		value := []byte{}
 		for k := range n {
@@ -125,7 +125,7 @@ func TestBothFilesOfASegment(t *testing.T) {
 	require.NoError(t, err)
 	tlx, err := openCompressed(c)
 	require.NoError(t, err)
-	raw := make([]byte, tlx.raw)
+	raw := make([]byte, tlx.rawBytes)
 	_, err = tlx.ReadAt(raw, 0)
 	require.NoError(t, err)
 	write(t, d, "log/001.tlog", raw)
@@ -183,7 +183,7 @@ func FuzzTlx(f *testing.F) {
 	})
 }
 
-// resumCompressed puts right checksums on frames and headers.
+// resumCompressed puts right checksums on blocks and headers.
 func resumCompressed(b []byte) {
 	for _, at := range []int{0, pageBytes} {
 		if len(b) < at+pageBytes {
@@ -208,11 +208,11 @@ func resumCompressed(b []byte) {
 	}
 }
 
-// TestFramesThatSayTheyAreHuge take no memory.
-func TestFramesThatSayTheyAreHuge(t *testing.T) {
-	h := compressedHead{number: 1, raw: 3 * pageBytes, own: make([]byte, 2*pageBytes)}
+// TestBlocksThatClaimAHugeLength take no memory.
+func TestBlocksThatClaimAHugeLength(t *testing.T) {
+	h := compressedHead{number: 1, rawBytes: 3 * pageBytes, rawHeader: make([]byte, 2*pageBytes)}
 	packed := s2.Encode(nil, make([]byte, 64<<20))
-	h.frames = []frame{{0, uint32(len(packed)), crcOf(salted(1), packed)}}
+	h.blocks = []block{{0, uint32(len(packed)), crcOf(salted(1), packed)}}
 	b := append(h.encode(), packed...)
 	d := simdisk.NewMem(0)
 	require.NoError(t, d.MkdirAll("log"))
@@ -227,7 +227,7 @@ func TestFramesThatSayTheyAreHuge(t *testing.T) {
 	require.Equal(t, pageBytes, n)
 	require.True(t, allZero(p))
 	require.NotEmpty(t, c.damage)
-	require.LessOrEqual(t, cap(c.buf), frameBytes)
+	require.LessOrEqual(t, cap(c.buf), blockBytes)
 }
 
 // unhex makes the files of a golden hex dump on a disk.
@@ -301,7 +301,7 @@ func TestOlderFormatOpens(t *testing.T) {
 	o.Checkpoint = 10
 	l, opened := mustOpen(t, d, o)
 	require.NoError(t, h.compare(l, opened, len(h.appends)))
-	require.False(t, l.index.isWhole(1))
+	require.False(t, l.index.isUnscanned(1))
 	require.NoError(t, l.Close())
 	require.NoError(t, h.check(d))
 }
@@ -334,8 +334,8 @@ func TestLsAndVerify(t *testing.T) {
 	require.Equal(t, []string{"002.tlog is missing"}, report.Damage)
 }
 
-// A start looks at all segments: none of them may keep a frame in memory.
-func TestStart_CompressedSegmentsKeepNoFrames(t *testing.T) {
+// A start looks at all segments: none of them may keep a block in memory.
+func TestStart_CompressedSegmentsKeepNoBlocks(t *testing.T) {
 	for _, checkpoint := range []core.Instance{0, 1 << 30} { // all are read; none is
 		d := simdisk.NewMem(0)
 		o := options()
@@ -355,16 +355,16 @@ func TestStart_CompressedSegmentsKeepNoFrames(t *testing.T) {
 
 		id, _, err := readID(d, "log")
 		require.NoError(t, err)
-		chain := &segmentChain{d: d, dir: "log", id: id, front: make([]byte, baseFile)}
+		chain := &segmentChain{d: d, dir: "log", id: id, headerBuf: make([]byte, baseFileBytes)}
 		defer chain.close()
 		all, err := d.List("log")
 		require.NoError(t, err)
-		require.NoError(t, chain.gather(all))
-		a := &account{damage: newDamage(), base: 1}
+		require.NoError(t, chain.openAll(all))
+		a := &recovery{damage: newDamage(), base: 1}
 		require.NoError(t, chain.visit(a, &index{}, checkpoint))
 		kept := 0
 		for _, s := range chain.segments {
-			if c, ok := s.f.(*openedSource).source.(*compressed); ok {
+			if c, ok := s.f.(*segmentFile).segmentReader.(*compressedReader); ok {
 				kept += cap(c.buf) + cap(c.packed)
 			}
 		}

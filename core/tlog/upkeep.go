@@ -9,8 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Retention says how much log stays below what is needed, so that a peer which was
-// away catches up by log. All of it holds.
+// Retention says how much log is kept below what is needed, so that a peer which was away can
+// catch up without a snapshot. Each field is a minimum, and all three apply.
 type Retention struct {
 	Bytes    int64  // in files
 	Entries  uint64 // accepted
@@ -34,6 +34,7 @@ const (
 
 var upkeepNames = [...]string{"", "clear", "remove", "reserve", "ahead", "compress"}
 
+// String returns the kind as one word.
 func (k UpkeepKind) String() string { return upkeepNames[k] }
 
 // UpkeepReport says what a piece of upkeep did.
@@ -46,6 +47,7 @@ type UpkeepReport struct {
 	Freed       int64 // bytes given back to the disk
 }
 
+// String returns the report as one line for the node's log.
 func (r UpkeepReport) String() string {
 	if r.Segment != 0 {
 		return fmt.Sprintf("%v %03d: %d of %d bytes, freed %d", r.Kind, r.Segment, r.Done, r.Total, r.Freed)
@@ -60,7 +62,7 @@ type UpkeepJob struct {
 	dir  string
 	kind UpkeepKind
 
-	mark     baseMark     // UpkeepRemove
+	manifest manifest     // UpkeepRemove
 	number   uint64       // UpkeepRemove
 	compress *compression // UpkeepCompress
 	zeros    *zeroFile    // UpkeepReserve, UpkeepAhead
@@ -72,18 +74,18 @@ type UpkeepJob struct {
 
 // upkeep is what the owner knows of its background work.
 type upkeep struct {
-	job      *UpkeepJob // out; nil: none
-	serial   uint64     // of BASE, as last written
-	compress *compression
-	zeros    *zeroFile
-	clear    bool   // the disk is full: half-made files go
-	broken   bool   // a sync or something as basic failed
-	needFree uint64 // after a full disk: so much must be free before anything is made
-	leave    []uint64
+	job            *UpkeepJob // in flight; nil: none
+	serial         uint64     // of BASE, as last written
+	compress       *compression
+	zeros          *zeroFile
+	removeTemps    bool     // temporary files must be removed first
+	broken         bool     // a sync or something as basic failed
+	needFree       uint64   // after a full disk: so much must be free before anything is made
+	uncompressible []uint64 // segments whose compression failed
 }
 
 // NextUpkeep hands out the next piece of background work; nil: nothing to do now.
-// One is out at a time. keep is the lowest instance that somebody needs: the older
+// One is in flight at a time. keep is the lowest instance that is still needed: the older
 // of the two checkpoints that a restart may find, a peer that is being fed. Only
 // segments all of whose entries are below keep are removed, one at a time from the
 // oldest and as far as retention allows, or compressed. Never the newest, and never
@@ -95,7 +97,7 @@ func (l *Log) NextUpkeep(keep core.Instance, retain Retention) *UpkeepJob {
 	}
 	j := &UpkeepJob{d: l.d, dir: l.opts.Dir}
 	switch {
-	case u.clear:
+	case u.removeTemps:
 		j.kind = UpkeepClear
 	case l.nextRemove(j, keep, retain):
 	case l.nextZeros(j):
@@ -109,21 +111,21 @@ func (l *Log) NextUpkeep(keep core.Instance, retain Retention) *UpkeepJob {
 
 // nextRemove plans the removal of the oldest segment.
 func (l *Log) nextRemove(j *UpkeepJob, keep core.Instance, retain Retention) bool {
-	if !l.segments[0].dead && !l.removable(keep, retain) {
+	if !l.segments[0].superseded && !l.removable(keep, retain) {
 		return false
 	}
 	s, base := &l.segments[0], l.base
-	if !s.dead {
+	if !s.superseded {
 		base = max(base, s.max+1)
 	}
 	j.kind, j.number = UpkeepRemove, s.number
-	j.mark = baseMark{incarnation: l.incarnation, serial: l.upkeep.serial + 1, oldest: l.segments[1].number, base: base}
+	j.manifest = manifest{incarnation: l.incarnation, serial: l.upkeep.serial + 1, oldest: l.segments[1].number, base: base}
 	return true
 }
 
 // removable reports whether the oldest segment may go.
 func (l *Log) removable(keep core.Instance, retain Retention) bool {
-	if len(l.segments) < 2 || !l.spared(0, keep) || len(l.segments)-1 < retain.Segments {
+	if len(l.segments) < 2 || !l.unneeded(0, keep) || len(l.segments)-1 < retain.Segments {
 		return false
 	}
 	bytes, entries := int64(0), uint64(0)
@@ -136,13 +138,12 @@ func (l *Log) removable(keep core.Instance, retain Retention) bool {
 	return bytes >= retain.Bytes && entries >= retain.Entries
 }
 
-// spared reports whether nobody needs what a segment holds, the newest excepted.
-// What it repeats of genesis, promise and setting stands in the header of the
-// newest. A batch of which nobody knows what it held keeps its segment, and all
-// before: there may be another one.
-func (l *Log) spared(i int, keep core.Instance) bool {
+// unneeded reports whether segment i may be removed or compressed: it is not the newest, all its
+// entries are below keep, and no damage pins it. The newest header repeats its genesis, promise
+// and setting. A lost batch pins the earlier segments too, since they may have another one.
+func (l *Log) unneeded(i int, keep core.Instance) bool {
 	s := &l.segments[i]
-	return s.max < keep && !l.damage.keeps(s.number, l.repeats) && i+1 < len(l.segments)
+	return s.max < keep && !l.damage.pins(s.number, l.headerHasForgotten) && i+1 < len(l.segments)
 }
 
 // Collapsible returns how many of the oldest segments would go if at most leave
@@ -150,16 +151,16 @@ func (l *Log) spared(i int, keep core.Instance) bool {
 func (l *Log) Collapsible(keep core.Instance, leave int) int {
 	live := 0
 	for i := range l.segments {
-		if !l.segments[i].dead {
+		if !l.segments[i].superseded {
 			live++
 		}
 	}
 	n := 0
 	for i := range l.segments {
-		if l.segments[i].dead {
+		if l.segments[i].superseded {
 			continue
 		}
-		if live-n <= max(leave, 1) || !l.spared(i, keep) {
+		if live-n <= max(leave, 1) || !l.unneeded(i, keep) {
 			break
 		}
 		n++
@@ -176,9 +177,9 @@ func (l *Log) nextCompress(j *UpkeepJob, keep core.Instance) bool {
 	if u.compress == nil {
 		for i := range l.segments {
 			s := &l.segments[i]
-			small := s.end <= maxFrames*frameBytes && s.begin <= maxOwnHeader
-			if !s.tlx && !s.dead && small && l.spared(i, keep) && !slices.Contains(u.leave, s.number) && l.hasRoom(s.end) {
-				u.compress = &compression{compressedHead: newCompressedHead(compressedVersion, s.number, s.end), begin: s.begin}
+			small := s.end <= maxBlocks*blockBytes && s.batchesOffset <= maxRawHeader
+			if !s.tlx && !s.superseded && small && l.unneeded(i, keep) && !slices.Contains(u.uncompressible, s.number) && l.hasSpace(s.end) {
+				u.compress = &compression{compressedHead: newCompressedHead(compressedVersion, s.number, s.end), batchesOffset: s.batchesOffset}
 				break
 			}
 		}
@@ -190,9 +191,8 @@ func (l *Log) nextCompress(j *UpkeepJob, keep core.Instance) bool {
 	return true
 }
 
-// hasRoom reports whether bytes may be written in the background and a segment is
-// left all the same.
-func (l *Log) hasRoom(bytes int64) bool {
+// hasSpace reports whether upkeep can write so many bytes and still leave space for a segment.
+func (l *Log) hasSpace(bytes int64) bool {
 	free, err := l.d.Free()
 	return err == nil && free >= l.upkeep.needFree && free >= uint64(bytes+l.opts.SegmentBytes)
 }
@@ -206,7 +206,7 @@ func (j *UpkeepJob) Run() {
 		j.err = removeAll(j.d, j.dir, compressedTemp, reserveTemp, aheadTemp)
 	case UpkeepRemove:
 		j.done = true
-		if j.err = writeBaseMark(j.d, j.dir, &j.mark); j.err == nil {
+		if j.err = writeManifest(j.d, j.dir, &j.manifest); j.err == nil {
 			j.err = removeAll(j.d, j.dir, segmentName(j.number), compressedName(j.number))
 		}
 	case UpkeepReserve, UpkeepAhead:
@@ -230,7 +230,7 @@ func removeAll(d disk.Disk, dir string, names ...string) error {
 
 // FinishUpkeep takes a job back and says what it did. An error is not fatal: what
 // was half made is given up. After ErrNoSpace it is tried again when there is more
-// room, after anything else not by this process.
+// space, after anything else not by this process.
 func (l *Log) FinishUpkeep(j *UpkeepJob) (done UpkeepReport, err error) {
 	u := &l.upkeep
 	if u.job != j || !j.ran {
@@ -242,73 +242,73 @@ func (l *Log) FinishUpkeep(j *UpkeepJob) (done UpkeepReport, err error) {
 	case j.err != nil:
 		return done, l.upkeepFailed(j)
 	case j.kind == UpkeepRemove:
-		l.removed(&done, j)
+		l.finishRemove(&done, j)
 	case j.kind == UpkeepCompress:
-		l.compressed(&done, j)
+		l.finishCompress(&done, j)
 	case j.kind == UpkeepClear:
-		u.clear = false
+		u.removeTemps = false
 	default:
-		done.Done, done.Total = j.zeros.at, j.zeros.size
+		done.Done, done.Total = j.zeros.written, j.zeros.size
 		if j.done {
-			l.zerosMade(j.kind)
+			l.finishZeros(j.kind)
 		}
 	}
 	return done, nil
 }
 
-// removing reports whether a job is out that removes a segment.
+// removing reports whether a job is in flight that removes a segment.
 func (l *Log) removing(number uint64) bool {
 	j := l.upkeep.job
 	return j != nil && j.kind == UpkeepRemove && j.number == number
 }
 
-// removed takes in that the oldest segment is gone.
-func (l *Log) removed(done *UpkeepReport, j *UpkeepJob) {
+// finishRemove forgets the oldest segment, which a job has removed.
+func (l *Log) finishRemove(done *UpkeepReport, j *UpkeepJob) {
 	s := l.segments[0]
 	if s.number != j.number {
 		assertf("segment %d was removed, the oldest is %d", j.number, s.number)
 	}
 	done.Freed = s.bytes
 	u := &l.upkeep
-	u.serial = j.mark.serial
+	u.serial = j.manifest.serial
 	if u.compress != nil && u.compress.number == s.number {
-		u.compress, u.zeros, u.clear = nil, nil, true // a part of it is in a half-made file
+		u.compress, u.zeros, u.removeTemps = nil, nil, true // a part of it is in a half-made file
 	}
 	l.segments = slices.Clone(l.segments[1:])
-	if !s.dead {
+	if !s.superseded {
 		l.index.replace(s.number, nil)
 	}
-	l.raiseBase(j.mark.base)
+	l.raiseBase(j.manifest.base)
 }
 
-// compressed takes in that a slice of a segment was compressed.
-func (l *Log) compressed(done *UpkeepReport, j *UpkeepJob) {
+// finishCompress records that a job has compressed a slice of a segment.
+func (l *Log) finishCompress(done *UpkeepReport, j *UpkeepJob) {
 	c := j.compress
-	done.Segment, done.Total = c.number, c.raw
-	done.Done = min(c.raw, int64(len(c.own))+int64(len(c.frames))*c.every)
+	done.Segment, done.Total = c.number, c.rawBytes
+	done.Done = min(c.rawBytes, int64(len(c.rawHeader))+int64(len(c.blocks))*c.blockBytes)
 	if !j.done {
 		return
 	}
 	l.upkeep.compress = nil
-	if i := l.segmentAt(c.number); i >= 0 {
+	if i := l.segmentIndex(c.number); i >= 0 {
 		s := &l.segments[i]
-		done.Freed = s.bytes - c.at
-		s.tlx, s.bytes = true, c.at
+		done.Freed = s.bytes - c.writeOffset
+		s.tlx, s.bytes = true, c.writeOffset
 	}
 }
 
-// upkeepFailed decides what an error means for later.
+// upkeepFailed abandons the work of a failed job, and decides which upkeep may still run.
 func (l *Log) upkeepFailed(j *UpkeepJob) error {
 	u := &l.upkeep
 	u.compress, u.zeros = nil, nil
 	switch {
-	case noSpace(j.err):
+	case isNoSpace(j.err):
 		free, _ := l.d.Free() // where the disk doesn't tell, nothing more is made
-		u.clear = j.kind != UpkeepClear
+		u.removeTemps = j.kind != UpkeepClear
 		u.needFree = free + uint64(l.opts.SegmentBytes)
 		return fmt.Errorf("%w: upkeep (%v): %w", ErrNoSpace, j.kind, j.err)
 	case j.kind == UpkeepCompress && !errors.As(j.err, new(syncError)):
-		u.leave, u.clear = append(u.leave, j.compress.number), true
+		u.uncompressible, u.removeTemps = append(u.uncompressible, j.compress.number), true
 	default:
 		u.broken = true
 	}

@@ -90,9 +90,9 @@ func TestAMissingSegmentThatNobodyRemovedIsRefused(t *testing.T) {
 	require.ErrorIs(t, err, ErrMissing)
 }
 
-// TestASegmentGoesThatIsBeingCompressed: that is no failure of upkeep, and what was made of
+// TestASegmentIsRemovedDuringItsCompression: that is no failure of upkeep, and what was made of
 // it goes as well.
-func TestASegmentGoesThatIsBeingCompressed(t *testing.T) {
+func TestASegmentIsRemovedDuringItsCompression(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
 	o.SegmentBytes, o.Compress = 16*pageBytes, true
@@ -110,8 +110,8 @@ func TestASegmentGoesThatIsBeingCompressed(t *testing.T) {
 	require.Equal(t, []string{"002.tlx", "003.tlog", "BASE"}, names(d))
 }
 
-// TestHalfMadeFilesGoTogether: what stands beside a compression that is given up is begun anew too.
-func TestHalfMadeFilesGoTogether(t *testing.T) {
+// TestTemporaryFilesAreRemovedTogether: what stands beside a compression that is given up is begun anew too.
+func TestTemporaryFilesAreRemovedTogether(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
 	o.SegmentBytes, o.Compress, o.Preallocate = 16*pageBytes, true, pageBytes
@@ -253,8 +253,8 @@ func TestCompressingAWrongByteReplacesNothing(t *testing.T) {
 	}
 }
 
-// TestACompressedFrameIsReadTwice: one that was read wrongly, once, is not called damaged.
-func TestACompressedFrameIsReadTwice(t *testing.T) {
+// TestACompressedBlockIsReadTwice: one that was read wrongly, once, is not called damaged.
+func TestACompressedBlockIsReadTwice(t *testing.T) {
 	d, o := simdisk.NewMem(0), plain()
 	o.Compress = true
 	l := filled(t, d, o, 14)
@@ -522,7 +522,7 @@ func TestUpkeepAgainstAModel(t *testing.T) {
 				require.NoError(t, w.sync())
 				require.NoError(t, w.reopen())
 			case 1:
-				require.NoError(t, w.seal())
+				require.NoError(t, w.syncMarker())
 			case 2, 3:
 				retain := Retention{Segments: rapid.IntRange(0, 5).Draw(t, "segments")}
 				require.NoError(t, w.upkeep(rapid.IntRange(1, 9).Draw(t, "pieces"), retain))
@@ -753,8 +753,8 @@ func TestAReadThatGoesAstrayOnce(t *testing.T) {
 	}
 }
 
-// TestABaseMarkThatIsReadWrongly: what is removed after such a start is missed by none.
-func TestABaseMarkThatIsReadWrongly(t *testing.T) {
+// TestAManifestThatIsReadWrongly: what is removed after such a start is missed by none.
+func TestAManifestThatIsReadWrongly(t *testing.T) {
 	origin := simdisk.NewMem(0)
 	l := filled(t, origin, plain(), 14)
 	lookAfter(t, l, 8, Retention{}) // two marks: after this there is an older one

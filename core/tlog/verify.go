@@ -31,7 +31,7 @@ func Verify(w io.Writer, d disk.Disk, dir string) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := r.identity(in); err != nil {
+	if err := r.checkID(in); err != nil {
 		return nil, err
 	}
 	for i, number := range in.numbers {
@@ -42,7 +42,7 @@ func Verify(w io.Writer, d disk.Disk, dir string) (*Report, error) {
 		if err != nil {
 			return nil, err
 		}
-		r.add(s)
+		r.addSegment(s)
 		if _, err := fmt.Fprintf(w, "%s %d/%d: instances %d to %d, %d entries in %d batches, %d damaged\n",
 			s.Name, i+1, len(in.numbers), s.First, s.Last, s.Entries, s.Batches, len(s.Damage)); err != nil {
 			return nil, err
@@ -51,30 +51,30 @@ func Verify(w io.Writer, d disk.Disk, dir string) (*Report, error) {
 	return r, nil
 }
 
-// identity looks at ID and at what it names.
-func (r *Report) identity(in *inspection) error {
+// checkID checks ID, and that each segment of the chain exists.
+func (r *Report) checkID(in *inspection) error {
 	_, damage, err := readID(in.d, in.dir)
 	switch {
 	case errors.Is(err, disk.ErrNotExist) && len(in.numbers) == 0:
-		r.note("there is no log")
+		r.notef("there is no log")
 		return nil
 	case errors.Is(err, disk.ErrNotExist):
-		r.damage("%s is missing", idName)
+		r.damagef("%s is missing", idName)
 		return nil
 	case errors.Is(err, ErrDamaged) || errors.Is(err, ErrNewer):
-		r.damage("%v", err)
+		r.damagef("%v", err)
 		return nil
 	case err != nil:
 		return err
 	}
 	if damage != "" {
-		r.damage("%s", damage)
+		r.damagef("%s", damage)
 	}
 	for _, number := range in.chain {
-		f, err := openSource(in.d, in.dir, number)
+		f, err := openSegmentFile(in.d, in.dir, number)
 		switch {
 		case errors.Is(err, disk.ErrNotExist) && !removedSince(in, number):
-			r.damage("%s is missing", segmentName(number))
+			r.damagef("%s is missing", segmentName(number))
 		case err == nil:
 			closeQuietly(f)
 		}
@@ -88,30 +88,30 @@ func removedSince(in *inspection, number uint64) bool {
 	return err == nil && len(again.chain) > 0 && again.chain[len(again.chain)-1] > number
 }
 
-func (r *Report) add(s *SegmentInfo) {
+func (r *Report) addSegment(s *SegmentInfo) {
 	r.Segments++
 	r.Batches += s.Batches
 	r.Entries += s.Entries
 	r.Bytes += s.Length
 	for _, what := range s.Damage {
 		if s.Counts {
-			r.damage("%s: %s", s.Name, what)
+			r.damagef("%s: %s", s.Name, what)
 		} else {
-			r.note("%s: %s", s.Name, what)
+			r.notef("%s: %s", s.Name, what)
 		}
 	}
 	if !s.Counts {
-		r.note("%s doesn't count: the next start removes it", s.Name)
+		r.notef("%s doesn't count: the next start removes it", s.Name)
 	}
 	if s.torn != "" {
-		r.note("%s: %s is torn: never acknowledged, or being written", s.Name, s.torn)
+		r.notef("%s: %s is torn: never acknowledged, or being written", s.Name, s.torn)
 	}
 }
 
-func (r *Report) damage(format string, args ...any) {
+func (r *Report) damagef(format string, args ...any) {
 	r.Damage = append(r.Damage, fmt.Sprintf(format, args...))
 }
 
-func (r *Report) note(format string, args ...any) {
+func (r *Report) notef(format string, args ...any) {
 	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
 }

@@ -13,7 +13,7 @@ import (
 // From the first record on that a build of version 1 would misunderstand, it can't open the
 // directory at all: not even to found a genesis that it takes for damaged.
 func TestID_KeepsOldBuildsAwayFromWhatTheyWouldMisread(t *testing.T) {
-	old := idHead
+	old := idFormat
 	old.version = 1
 	opens := func(d disk.Disk) error {
 		_, _, _, err := old.open(bytesOf(t, d.(*simdisk.Mem), "log/ID"))

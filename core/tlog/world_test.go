@@ -100,7 +100,7 @@ func (w *world) sync() error {
 	return nil
 }
 
-func (w *world) seal() error {
+func (w *world) syncMarker() error {
 	if j := w.l.NextSeal(); j != nil {
 		return w.finish(j)
 	}
@@ -108,8 +108,8 @@ func (w *world) seal() error {
 }
 
 func (w *world) finish(j *SyncJob) error {
-	if j.whole != 0 {
-		w.doubt = w.base + int(j.whole)
+	if j.completes != 0 {
+		w.doubt = w.base + int(j.completes)
 	}
 	j.Run()
 	p, err := w.l.FinishSync(j)
@@ -124,7 +124,7 @@ func (w *world) upkeep(n int, retain Retention) error {
 		if j == nil {
 			return nil
 		}
-		w.allowed = max(w.allowed, j.mark.base)
+		w.allowed = max(w.allowed, j.manifest.base)
 		j.Run()
 		if _, err := w.l.FinishUpkeep(j); err != nil {
 			return err
@@ -313,7 +313,7 @@ func (w *world) runLife() error {
 		w.reopen, look,
 		step(promised(5, 21), accepted(23, 5, "w"), accepted(24, 5, "x")),
 		step(promised(5, 24), accepted(25, 5, "y"), accepted(26, 5, "z")),
-		cp(24), w.seal, look, collapse,
+		cp(24), w.syncMarker, look, collapse,
 		step(promised(5, 25), accepted(27, 5, "0")),
 	}
 	for i, s := range steps {

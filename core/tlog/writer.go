@@ -9,41 +9,41 @@ import (
 )
 
 // writer writes batches at the end of the newest segment. While a SyncJob or an
-// InstallJob is out it belongs to that job.
+// InstallJob is in flight it belongs to that job.
 type writer struct {
 	d    disk.Disk
 	opts *Options
 	id   idFile
 
-	head      segmentHeader // of the segment being written
-	file      disk.File
-	start     int64   // where the first batch went
-	end       int64   // where the next batch goes
-	allocated int64   // zeros are written up to here
-	dirty     int64   // a write that found no room may have left something up to here; 0: none
-	holds     content // of the segment
+	head          segmentHeader // of the segment being written
+	file          disk.File
+	batchesOffset int64   // where the first batch went
+	end           int64   // where the next batch goes
+	allocated     int64   // zeros are written up to here
+	dirtyEnd      int64   // a failed write may have left bytes up to here; 0: none
+	summary       summary // of the segment being written
 
-	number    uint64         // of the next batch
-	chain     uint32         // CRC of the last batch's header
-	table     []tableEntry   // of the last batch
-	spare     []tableEntry   // reused for the next table
-	state     core.HardState // of the last batch
-	genesis   []byte
-	adopted   core.SeatSet
-	setting   []byte
-	forgotten forgotten
+	nextNumber uint64         // of the next batch
+	prevCRC    uint32         // CRC of the last batch's header
+	table      []tableEntry   // of the last batch
+	spareTable []tableEntry   // reused for the next table
+	state      core.HardState // of the last batch
+	genesis    []byte
+	adopted    core.SeatSet
+	setting    []byte
+	forgotten  forgotten
 
 	// What the owner sets before a job: it goes into the next segment's header.
-	base   core.Instance
-	oldest uint64
-	ahead  bool // a file of zeros waits to be the next segment
-	used   bool // it was used, or is of no use
+	base      core.Instance
+	oldest    uint64
+	hasAhead  bool // a file of zeros waits to be the next segment
+	usedAhead bool // that file was used up, or is unusable
 
 	buf []byte
 }
 
-// placed says where a batch went.
-type placed struct {
+// placement says where a batch went.
+type placement struct {
 	segment  uint64
 	salt     uint64
 	number   uint64
@@ -51,64 +51,64 @@ type placed struct {
 	min, max core.Instance // of its accepted entries; max 0: it has none
 }
 
-// put writes one batch without a sync. It keeps the records in the order given.
-func (w *writer) put(recs []core.Record, state core.HardState) (placed, error) {
-	h := batchHeader{segment: w.head.number, offset: w.end, number: w.number, chain: w.chain,
-		state: state, before: w.table}
-	at := placed{segment: w.head.number, salt: w.head.salt, number: w.number, off: w.end}
+// writeBatch writes one batch without a sync. It keeps the records in the order given.
+func (w *writer) writeBatch(recs []core.Record, state core.HardState) (placement, error) {
+	h := batchHeader{segment: w.head.number, offset: w.end, number: w.nextNumber, prevCRC: w.prevCRC,
+		state: state, prevTable: w.table}
+	placed := placement{segment: w.head.number, salt: w.head.salt, number: w.nextNumber, off: w.end}
 	begin := salted(w.head.salt)
-	h.table = w.spare[:0]
+	h.table = w.spareTable[:0]
 	for i := range recs {
 		r := &recs[i]
 		h.table = append(h.table, tableEntry{kind: r.Kind, instance: r.Instance, ballot: r.Ballot,
 			length: uint32(len(r.Bytes)), crc: crcOf(begin, r.Bytes)})
-		h.bodies += int64(len(r.Bytes))
+		h.bodyBytes += int64(len(r.Bytes))
 		if r.Kind == core.RecordAccepted {
-			at.include(r.Instance)
+			placed.include(r.Instance)
 		}
 	}
 	if err := checkTable(h.table); err != nil {
 		assertf("asked to write a %v", err)
 	}
-	w.buf = h.encode(slices.Grow(w.buf[:0], int(h.most())), w.head.salt)
+	w.buf = h.encode(slices.Grow(w.buf[:0], int(h.maxSize())), w.head.salt)
 	for i := range recs {
 		w.buf = append(w.buf, recs[i].Bytes...)
 	}
 	w.buf = pad(w.buf)
-	if w.end < w.start || w.end%pageBytes != 0 || int64(len(w.buf)) != h.size() {
+	if w.end < w.batchesOffset || w.end%pageBytes != 0 || int64(len(w.buf)) != h.size() {
 		assertf("a batch of %d bytes at %d, its header says %d", len(w.buf), w.end, h.size())
 	}
 	if _, err := w.file.WriteAt(w.buf, w.end); err != nil {
-		w.dirty = w.end + int64(len(w.buf))
-		return placed{}, err
+		w.dirtyEnd = w.end + int64(len(w.buf))
+		return placement{}, err
 	}
 	w.end += int64(len(w.buf))
-	at.end = w.end
-	w.number++
-	w.chain, w.state = h.crc, state
-	w.spare, w.table = w.table, h.table
+	placed.end = w.end
+	w.nextNumber++
+	w.prevCRC, w.state = h.crc, state
+	w.spareTable, w.table = w.table, h.table
 	for i := range h.table {
-		w.holds.record(&h.table[i])
+		w.summary.addRecord(&h.table[i])
 	}
-	w.note(recs)
+	w.rememberForHeader(recs)
 	if cap(w.buf) > maxSpareBuffer {
 		w.buf = nil
 	}
-	return at, nil
+	return placed, nil
 }
 
 // maxSpareBuffer is how many bytes of buffer are kept between batches.
 const maxSpareBuffer = 16 << 20
 
-func (p *placed) include(i core.Instance) {
+func (p *placement) include(i core.Instance) {
 	if p.max == 0 || i < p.min {
 		p.min = i
 	}
 	p.max = max(p.max, i)
 }
 
-// note keeps what later segment headers repeat.
-func (w *writer) note(recs []core.Record) {
+// rememberForHeader keeps what later segment headers repeat.
+func (w *writer) rememberForHeader(recs []core.Record) {
 	for i := range recs {
 		switch recs[i].Kind {
 		case core.RecordGenesis:
@@ -118,47 +118,48 @@ func (w *writer) note(recs []core.Record) {
 		case core.RecordSetting:
 			w.setting = laterSetting(w.setting, recs[i].Bytes)
 		case core.RecordForgotten:
-			w.forgotten.add(forgotten{true, recs[i].Ballot.Member, recs[i].Instance})
-		default: // says nothing that they repeat
+			w.forgotten.merge(forgotten{true, recs[i].Ballot.Member, recs[i].Instance})
+		default: // headers don't repeat it
 		}
 	}
 }
 
-// commit makes one batch durable: it rolls first if the segment is full.
-func (w *writer) commit(recs []core.Record, state core.HardState) (placed, error) {
+// writeAndSync makes one batch durable: it rolls first if the segment is full.
+func (w *writer) writeAndSync(recs []core.Record, state core.HardState) (placement, error) {
 	size := int64(maxBatchHeader + pageBytes)
 	for i := range recs {
 		size += int64(len(recs[i].Bytes))
 	}
-	if err := w.clean(); err != nil {
-		return placed{}, err
+	if err := w.zeroFailedWrite(); err != nil {
+		return placement{}, err
 	}
 	if w.full(size) {
 		if err := w.roll(); err != nil {
-			return placed{}, err
+			return placement{}, err
 		}
 	}
 	if err := w.preallocate(size); err != nil {
-		return placed{}, err
+		return placement{}, err
 	}
-	if err := w.need(recs); err != nil {
-		return placed{}, err
+	if err := w.requireVersion(recs); err != nil {
+		return placement{}, err
 	}
-	at, err := w.put(recs, state)
+	placed, err := w.writeBatch(recs, state)
 	if err != nil {
-		return placed{}, err
+		return placement{}, err
 	}
 	err = w.file.Sync()
-	return at, failedSync(err)
+	return placed, failedSync(err)
 }
 
-// need lets ID say which version reads the records, before any of them is there.
-func (w *writer) need(recs []core.Record) error {
+// requireVersion makes ID name the version that can read the records, before any of them is
+// written.
+func (w *writer) requireVersion(recs []core.Record) error {
 	id := w.id
 	for i := range recs {
-		id.need(&recs[i])
+		id.requireVersion(&recs[i])
 	}
-	if id.needs == w.id.needs {
+	if id.minVersion == w.id.minVersion {
 		return nil
 	}
 	if err := writeID(w.d, w.opts.Dir, &id); err != nil {
@@ -171,50 +172,51 @@ func (w *writer) need(recs []core.Record) error {
 // full reports whether a batch of about size bytes belongs in a new segment.
 // A segment that holds no entry yet takes anything.
 func (w *writer) full(size int64) bool {
-	return w.holds.entries > 0 && (w.end+size > w.opts.SegmentBytes ||
-		w.opts.MaxEntries > 0 && w.holds.entries >= uint64(w.opts.MaxEntries))
+	return w.summary.entries > 0 && (w.end+size > w.opts.SegmentBytes ||
+		w.opts.MaxEntries > 0 && w.summary.entries >= uint64(w.opts.MaxEntries))
 }
 
-// clean takes back what a write left that found no room: behind a batch there is nothing but
-// zeros until it is synced, so that a start can tell (judge.go).
-func (w *writer) clean() error {
-	if w.dirty == 0 {
+// zeroFailedWrite overwrites what a write left on a full disk. Only zeros may follow a batch
+// until it is synced, because recovery takes any other bytes there as proof of the sync
+// (classify.go).
+func (w *writer) zeroFailedWrite() error {
+	if w.dirtyEnd == 0 {
 		return nil
 	}
 	size, err := w.file.Size()
 	if err != nil {
 		return err
 	}
-	end := min(w.dirty, size)
-	for at := w.end; at < end; at += int64(len(zeros)) {
-		if _, err := w.file.WriteAt(zeros[:min(int64(len(zeros)), end-at)], at); err != nil {
+	end := min(w.dirtyEnd, size)
+	for off := w.end; off < end; off += int64(len(zeros)) {
+		if _, err := w.file.WriteAt(zeros[:min(int64(len(zeros)), end-off)], off); err != nil {
 			return err
 		}
 	}
-	w.dirty = 0
+	w.dirtyEnd = 0
 	return failedSync(w.file.Sync())
 }
 
-// preallocate writes zeros ahead of use, so that most syncs find the file's size
-// unchanged. No sector with a part of a batch is touched. They are synced by themselves, for
-// the reason of clean.
+// preallocate writes zeros ahead of use, so that most syncs find the file's size unchanged. It
+// touches no sector with a part of a batch. The zeros get a sync of their own: only zeros may
+// follow a batch that isn't synced (see zeroFailedWrite).
 func (w *writer) preallocate(size int64) error {
 	if w.opts.Preallocate <= 0 || w.end+size <= w.allocated {
 		return nil
 	}
 	goal := padded(w.end + max(size, w.opts.Preallocate))
-	at := max(w.allocated, w.end)
-	for at < goal {
-		n := min(goal-at, int64(len(zeros)))
-		_, err := w.file.WriteAt(zeros[:n], at)
+	off := max(w.allocated, w.end)
+	for off < goal {
+		n := min(goal-off, int64(len(zeros)))
+		_, err := w.file.WriteAt(zeros[:n], off)
 		if errors.Is(err, disk.ErrFull) {
-			goal = at // no room to spare; the batch itself may fit yet
+			goal = off // no space to spare; the batch itself may fit yet
 			break
 		}
 		if err != nil {
 			return err
 		}
-		at += n
+		off += n
 	}
 	w.allocated = goal
 	return failedSync(w.file.Sync())
@@ -223,23 +225,23 @@ func (w *writer) preallocate(size int64) error {
 // roll goes on in a new segment that follows this one, whose last batch is
 // durable.
 func (w *writer) roll() error {
-	h := segmentHeader{prev: w.head.number, prevLast: w.number - 1, first: w.number, carried: w.number - 1,
-		state: w.state, before: w.table, holds: w.holds}
-	return w.goOver(h, func() error { return nil })
+	h := segmentHeader{prev: w.head.number, prevLast: w.nextNumber - 1, firstBatch: w.nextNumber, lastCarried: w.nextNumber - 1,
+		state: w.state, prevTable: w.table, prevSummary: w.summary}
+	return w.switchSegment(h, func() error { return nil })
 }
 
-// goOver begins a segment, has it filled, and lets it count. Where the disk has no
-// room for it, nothing has happened.
-func (w *writer) goOver(h segmentHeader, fill func() error) error {
+// switchSegment begins a segment, calls fill, and publishes the segment. On a full disk it
+// leaves the log as it was.
+func (w *writer) switchSegment(h segmentHeader, fill func() error) error {
 	old := *w
-	err := w.begin(h)
+	err := w.beginSegment(h)
 	if err == nil {
 		err = fill()
 	}
 	if err == nil {
-		err = w.publish(w.number - 1)
+		err = w.publish(w.nextNumber - 1)
 	}
-	if noSpace(err) {
+	if isNoSpace(err) {
 		w.undo(&old)
 	}
 	if err != nil {
@@ -255,34 +257,34 @@ func (w *writer) undo(old *writer) {
 		closeQuietly(w.file)
 		_ = w.d.Remove(join(w.opts.Dir, segmentName(w.head.number))) // it doesn't count: a start removes it too
 	}
-	used := w.used
+	used := w.usedAhead
 	*w = *old
-	w.used = used
+	w.usedAhead = used
 }
 
-// begin creates the next segment's file, leaving room for the header. The
+// beginSegment creates the next segment's file, leaving space for the header. The
 // writer goes on behind that.
-func (w *writer) begin(h segmentHeader) error {
+func (w *writer) beginSegment(h segmentHeader) error {
 	var salt [8]byte
 	w.opts.Rand(salt[:])
 	h.number, h.salt = w.id.newest+1, le.Uint64(salt[:])
 	h.incarnation, h.cluster, h.node = w.id.incarnation, w.id.cluster, w.id.node
 	h.base, h.oldest = w.base, w.oldest
-	h.genesis, h.adopted, h.setting, h.chain = w.genesis, w.adopted, w.setting, w.chain
-	h.known = true
-	if w.id.needs >= forgottenSince {
+	h.genesis, h.adopted, h.setting, h.prevCRC = w.genesis, w.adopted, w.setting, w.prevCRC
+	h.hasSummary = true
+	if w.id.minVersion >= forgottenSince {
 		h.forgotten = w.forgotten
 	}
 	f, allocated, err := w.create(segmentName(h.number))
 	if err != nil {
 		return err
 	}
-	w.head, w.file, w.holds, w.dirty = h, f, content{}, 0
-	w.start = h.size()
-	w.end, w.allocated = w.start, max(w.start, allocated)
+	w.head, w.file, w.summary, w.dirtyEnd = h, f, summary{}, 0
+	w.batchesOffset = h.size()
+	w.end, w.allocated = w.batchesOffset, max(w.batchesOffset, allocated)
 	// The header is written last, and its table must not be overwritten until then:
 	// tables are reused.
-	w.number, w.table, w.spare, w.state = h.first, slices.Clone(h.before), nil, h.state
+	w.nextNumber, w.table, w.spareTable, w.state = h.firstBatch, slices.Clone(h.prevTable), nil, h.state
 	return nil
 }
 
@@ -290,8 +292,8 @@ func (w *writer) begin(h segmentHeader) error {
 // there are any.
 func (w *writer) create(name string) (f disk.File, allocated int64, err error) {
 	path := join(w.opts.Dir, name)
-	if w.ahead && !w.used {
-		w.ahead, w.used = false, true
+	if w.hasAhead && !w.usedAhead {
+		w.hasAhead, w.usedAhead = false, true
 		if err = w.d.Rename(join(w.opts.Dir, aheadName), path); err == nil {
 			if f, err = w.d.Open(path); err == nil {
 				allocated, err = f.Size()
@@ -310,10 +312,10 @@ func (w *writer) create(name string) (f disk.File, allocated int64, err error) {
 // written here by the open, and makes the segment the newest of the log. When it
 // returns nil, the segment counts, and whatever it replaces doesn't.
 func (w *writer) publish(carried uint64) error {
-	w.head.carried = carried
+	w.head.lastCarried = carried
 	b := w.head.encode()
-	if int64(len(b)) != w.start {
-		assertf("a header of %d bytes, room for %d", len(b), w.start)
+	if int64(len(b)) != w.batchesOffset {
+		assertf("a header of %d bytes, room for %d", len(b), w.batchesOffset)
 	}
 	if _, err := w.file.WriteAt(b, 0); err != nil {
 		return err
@@ -321,17 +323,17 @@ func (w *writer) publish(carried uint64) error {
 	if err := w.file.Sync(); err != nil {
 		return failedSync(err)
 	}
-	return w.name()
+	return w.nameInID()
 }
 
-// name makes the segment, which is synced, the newest of the log.
-func (w *writer) name() error {
+// nameInID makes the segment, which is synced, the newest of the log.
+func (w *writer) nameInID() error {
 	if err := w.d.SyncDir(w.opts.Dir); err != nil {
 		return failedSync(err)
 	}
 	id := w.id
 	id.newest = w.head.number
-	id.need(&core.Record{Kind: core.RecordSetting, Bytes: w.head.setting}) // it may be a checkpoint's
+	id.requireVersion(&core.Record{Kind: core.RecordSetting, Bytes: w.head.setting}) // a checkpoint's setting had no record
 	if err := writeID(w.d, w.opts.Dir, &id); err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// The file BASE says which old segments were removed since the newest segment
+// The file BASE, the manifest, says which old segments were removed since the newest segment
 // began; the header of every segment says it for the time before. It has two
 // slots of two pages, written in turn, each page with a copy of the following,
 // padded with zeros to 4096 bytes. The slot with the higher serial counts.
@@ -27,17 +27,18 @@ import (
 // It is written in place, so that a full disk can't keep a log from shrinking: a
 // segment is removed when the slot that says so is synced, and not before. A BASE
 // that is absent or unreadable therefore says that nothing was removed since the
-// newest segment began. If something was, the segment that is missing tells.
+// newest segment began. If something was, the open finds a segment missing and fails.
 const (
-	baseName    = "BASE"
-	baseMagic   = "ARKBASE\n"
-	baseVersion = 1
-	baseLen     = 64
-	baseSlot    = 2 * pageBytes
-	baseFile    = 2 * baseSlot
+	baseName      = "BASE"
+	baseMagic     = "ARKBASE\n"
+	baseVersion   = 1
+	baseLen       = 64
+	baseSlotBytes = 2 * pageBytes
+	baseFileBytes = 2 * baseSlotBytes
 )
 
-type baseMark struct {
+// manifest is one slot of the file BASE.
+type manifest struct {
 	incarnation core.Incarnation
 	serial      uint64
 	oldest      uint64
@@ -45,7 +46,7 @@ type baseMark struct {
 }
 
 // encode returns a slot.
-func (m *baseMark) encode() []byte {
+func (m *manifest) encode() []byte {
 	b := append([]byte{}, baseMagic...)
 	b = le.AppendUint32(b, baseVersion)
 	b = append(b, 0, 0, 0, 0)
@@ -60,28 +61,28 @@ func (m *baseMark) encode() []byte {
 }
 
 // offset returns the place of a slot in the file.
-func (m *baseMark) offset() int64 { return int64(m.serial%2) * baseSlot }
+func (m *manifest) offset() int64 { return int64(m.serial%2) * baseSlotBytes }
 
-// decodeBaseMark reads one page; false if it isn't a copy.
-func decodeBaseMark(b []byte) (*baseMark, bool) {
+// decodeManifest reads one page, and reports whether it is an intact copy.
+func decodeManifest(b []byte) (*manifest, bool) {
 	f := fields{b: b}
 	magic, version, crc := f.take(8), f.u32(), f.u32()
 	if len(b) < baseLen || string(magic) != baseMagic || version != baseVersion || crcOf(0, b[16:baseLen]) != crc {
 		return nil, false
 	}
-	m := &baseMark{incarnation: f.incarnation(), serial: f.u64(), oldest: f.u64(), base: core.Instance(f.u64())}
+	m := &manifest{incarnation: f.incarnation(), serial: f.u64(), oldest: f.u64(), base: core.Instance(f.u64())}
 	return m, m.oldest <= maxNumber && m.base <= maxInstance+1
 }
 
-// readBaseMark returns what BASE says; nil: nothing. With disk.ErrIO that is what the drive
-// can read of it.
-func readBaseMark(d disk.Disk, dir string, incarnation core.Incarnation) (*baseMark, error) {
-	return readBaseMarkInto(make([]byte, baseFile), d, dir, incarnation)
+// readManifest returns the newest slot of BASE, or nil if there is none. With disk.ErrIO it
+// returns the newest slot that the drive can still read.
+func readManifest(d disk.Disk, dir string, incarnation core.Incarnation) (*manifest, error) {
+	return readManifestInto(make([]byte, baseFileBytes), d, dir, incarnation)
 }
 
-// readBaseMarkInto is readBaseMark with memory to read into. It reads twice: one wrong
-// read may show the older mark only, and the next one written would not be the newest.
-func readBaseMarkInto(b []byte, d disk.Disk, dir string, incarnation core.Incarnation) (*baseMark, error) {
+// readManifestInto is readManifest with a buffer. It reads twice: a single wrong read could show
+// only the older slot, and the next slot written would then not have the highest serial.
+func readManifestInto(b []byte, d disk.Disk, dir string, incarnation core.Incarnation) (*manifest, error) {
 	f, err := d.Open(join(dir, baseName))
 	if errors.Is(err, disk.ErrNotExist) {
 		return nil, nil
@@ -90,13 +91,13 @@ func readBaseMarkInto(b []byte, d disk.Disk, dir string, incarnation core.Incarn
 		return nil, err
 	}
 	defer closeQuietly(f)
-	var newest *baseMark
+	var newest *manifest
 	for range 2 {
-		if b, err = readFront(f, b[:baseFile]); err != nil && !errors.Is(err, disk.ErrIO) {
+		if b, err = readFront(f, b[:baseFileBytes]); err != nil && !errors.Is(err, disk.ErrIO) {
 			return nil, err
 		}
 		for page := range slices.Chunk(b, pageBytes) {
-			m, ok := decodeBaseMark(page)
+			m, ok := decodeManifest(page)
 			if ok && m.incarnation == incarnation && (newest == nil || m.serial > newest.serial) {
 				newest = m
 			}
@@ -105,13 +106,13 @@ func readBaseMarkInto(b []byte, d disk.Disk, dir string, incarnation core.Incarn
 	return newest, err
 }
 
-// prepareBaseMark makes the file BASE where there is none, while there is room. On
-// a full disk it is made when it is needed. One that the drive can't read is made anew: what
-// it says stands in the new segment's header, and a slot that can be read again later would
-// have a higher serial than those that are written from now on.
-func (l *Log) prepareBaseMark(names []string) error {
+// prepareManifest creates BASE if it is absent, while the disk has space; on a full disk the
+// first removal creates it. A BASE that the drive can't read is created anew. The new segment's
+// header repeats its content, and a slot that became readable again would have a higher serial
+// than those written from now on.
+func (l *Log) prepareManifest(names []string) error {
 	if slices.Contains(names, baseName) {
-		m, err := readBaseMarkInto(l.front, l.d, l.opts.Dir, l.w.id.incarnation)
+		m, err := readManifestInto(l.headerBuf, l.d, l.opts.Dir, l.w.id.incarnation)
 		if m != nil {
 			l.upkeep.serial = m.serial
 		}
@@ -121,19 +122,19 @@ func (l *Log) prepareBaseMark(names []string) error {
 	}
 	f, err := l.d.Create(join(l.opts.Dir, baseName))
 	if err == nil {
-		_, err = f.WriteAt(zeros[:baseFile], 0)
+		_, err = f.WriteAt(zeros[:baseFileBytes], 0)
 		if err2 := f.Close(); err == nil {
 			err = err2
 		}
 	}
-	if noSpace(err) {
+	if isNoSpace(err) {
 		return nil
 	}
 	return err
 }
 
-// writeBaseMark makes durable that older segments don't count any more.
-func writeBaseMark(d disk.Disk, dir string, m *baseMark) error {
+// writeManifest makes durable that older segments don't count any more.
+func writeManifest(d disk.Disk, dir string, m *manifest) error {
 	path := join(dir, baseName)
 	f, err := d.Open(path)
 	if errors.Is(err, disk.ErrNotExist) {

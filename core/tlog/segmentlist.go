@@ -8,39 +8,40 @@ import (
 
 // segment is what the owner of a log knows of one of its files.
 type segment struct {
-	number uint64
-	salt   uint64
-	begin  int64 // of the first batch, in the uncompressed file
-	end    int64 // behind the last batch, maybe with zeros
-	bytes  int64 // that the file takes on the disk, about
-	content
+	number        uint64
+	salt          uint64
+	batchesOffset int64 // of the first batch, in the uncompressed file
+	end           int64 // behind the last batch, maybe with zeros
+	bytes         int64 // that the file takes on the disk, about
+	summary
 	tlx bool // compressed
-	// dead: a snapshot took its place, nobody needs it any more.
-	dead bool
+	// superseded says that a snapshot replaced the segment, which only waits for its removal.
+	superseded bool
 }
 
 // newest returns the segment that is being written.
 func (l *Log) newest() *segment { return &l.segments[len(l.segments)-1] }
 
-// placedBatch takes in where a batch went: maybe into a segment of its own.
-func (l *Log) placedBatch(p placed) {
+// addBatch enters a durable batch into the list of segments and the index. The batch may have
+// begun a new segment.
+func (l *Log) addBatch(p placement) {
 	if l.newest().number != p.segment {
-		l.segments = append(l.segments, segment{number: p.segment, salt: p.salt, begin: l.w.start})
+		l.segments = append(l.segments, segment{number: p.segment, salt: p.salt, batchesOffset: l.w.batchesOffset})
 	}
 	s := l.newest()
-	s.end, s.content, s.bytes = p.end, l.w.holds, max(p.end, l.w.allocated)
+	s.end, s.summary, s.bytes = p.end, l.w.summary, max(p.end, l.w.allocated)
 	l.index.add(p)
 }
 
-// segmentAt returns the place in the list of a segment; -1 if it isn't there.
-func (l *Log) segmentAt(number uint64) int {
+// segmentIndex returns the place in the list of a segment; -1 if it isn't there.
+func (l *Log) segmentIndex(number uint64) int {
 	return slices.IndexFunc(l.segments, func(s segment) bool { return s.number == number })
 }
 
 // oldest returns the number of the oldest segment that counts.
 func (l *Log) oldest() uint64 {
 	for i := range l.segments {
-		if !l.segments[i].dead {
+		if !l.segments[i].superseded {
 			return l.segments[i].number
 		}
 	}
@@ -55,11 +56,11 @@ func (l *Log) raiseBase(base core.Instance) {
 	}
 	l.base = base
 	l.cache.dropBelow(base)
-	l.findFirst()
+	l.updateRange()
 }
 
-// findFirst finds where the accepted entries begin and end that aren't void.
-func (l *Log) findFirst() {
+// updateRange recomputes first and last after entries have become void.
+func (l *Log) updateRange() {
 	base := l.base
 	l.first = l.index.firstFrom(base)
 	for i := range l.queue.recs {

@@ -1,0 +1,41 @@
+package tlog
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestClassifyOverAllInputs spells the table out, with its empty cells.
+func TestClassifyOverAllInputs(t *testing.T) {
+	const y, n = true, false
+	want := []struct {
+		head, bodies, synced, named bool
+		batchClass
+	}{
+		{n, n, n, n, batchTorn},
+		{n, n, n, y, batchImpossible}, // what names it shows that it was synced
+		{n, n, y, n, batchLost},
+		{n, n, y, y, batchDamaged},
+		{n, y, n, n, batchImpossible}, // bodies without a header are never asked about
+		{n, y, n, y, batchImpossible},
+		{n, y, y, n, batchImpossible},
+		{n, y, y, y, batchImpossible},
+		{y, n, n, n, batchTorn},
+		{y, n, n, y, batchImpossible},
+		{y, n, y, n, batchDamaged},
+		{y, n, y, y, batchDamaged},
+		{y, y, n, n, batchIntact},
+		{y, y, n, y, batchImpossible},
+		{y, y, y, n, batchIntact},
+		{y, y, y, y, batchIntact},
+	}
+	require.Len(t, want, 16)
+	seen := map[evidence]bool{}
+	for _, c := range want {
+		e := evidence{c.head, c.bodies, c.synced, c.named}
+		require.False(t, seen[e])
+		seen[e] = true
+		require.Equal(t, c.batchClass.String(), classify(e).String(), "%+v", e)
+	}
+}
