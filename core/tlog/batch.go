@@ -145,19 +145,19 @@ func (h *batchHeader) encode(dst []byte, salt uint64) []byte {
 	start := len(dst)
 	h.length = int64(batchFixed + (len(h.table)+len(h.prevTable))*tableEntryLen)
 	dst = append(dst, batchMagic...)
-	dst = le.AppendUint32(dst, 0)
-	dst = le.AppendUint32(dst, uint32(h.length))
-	dst = le.AppendUint64(dst, h.segment)
-	dst = le.AppendUint64(dst, uint64(h.offset))
-	dst = le.AppendUint64(dst, h.number)
-	dst = le.AppendUint32(dst, h.prevCRC)
+	dst = endian.AppendUint32(dst, 0)
+	dst = endian.AppendUint32(dst, uint32(h.length))
+	dst = endian.AppendUint64(dst, h.segment)
+	dst = endian.AppendUint64(dst, uint64(h.offset))
+	dst = endian.AppendUint64(dst, h.number)
+	dst = endian.AppendUint32(dst, h.prevCRC)
 	dst = appendHardState(dst, h.state)
-	dst = le.AppendUint64(dst, uint64(h.bodyBytes))
+	dst = endian.AppendUint64(dst, uint64(h.bodyBytes))
 	dst = append(dst, byte(len(h.table)), byte(len(h.prevTable)))
 	dst = appendTable(dst, h.table)
 	dst = appendTable(dst, h.prevTable)
 	h.crc = crcOf(salted(salt), dst[start+8:])
-	le.PutUint32(dst[start+4:], h.crc)
+	endian.PutUint32(dst[start+4:], h.crc)
 	return dst
 }
 
@@ -166,10 +166,10 @@ func appendTable(dst []byte, table []tableEntry) []byte {
 		e := &table[i]
 		kind, ballot := e.storedForm()
 		dst = append(dst, byte(kind))
-		dst = le.AppendUint64(dst, uint64(e.instance))
+		dst = endian.AppendUint64(dst, uint64(e.instance))
 		dst = appendBallot(dst, ballot)
-		dst = le.AppendUint32(dst, e.length)
-		dst = le.AppendUint32(dst, e.crc)
+		dst = endian.AppendUint32(dst, e.length)
+		dst = endian.AppendUint32(dst, e.crc)
 	}
 	return dst
 }
@@ -179,19 +179,19 @@ var errBatch = errors.New("no batch header")
 // decodeBatchHeader reads the header at the beginning of b, which stands at
 // offset of the segment. Whatever is wrong with it gives an error.
 func decodeBatchHeader(b []byte, salt, segment uint64, offset int64) (*batchHeader, error) {
-	f := fields{b: b}
-	magic := f.take(4)
-	crc, length := f.u32(), int64(f.u32())
+	f := newDecoder(b)
+	magic := f.Take(4)
+	crc, length := f.U32(), int64(f.U32())
 	if string(magic) != batchMagic || length < batchFixed || length > maxBatchHeader || length > int64(len(b)) {
 		return nil, errBatch
 	}
 	if crcOf(salted(salt), b[8:length]) != crc {
 		return nil, fmt.Errorf("%w: checksum", errBatch)
 	}
-	f.b = b[12:length]
-	h := &batchHeader{segment: f.u64(), offset: int64(f.u64()), number: f.u64(), prevCRC: f.u32(),
-		state: f.hardState(), bodyBytes: int64(f.u64()), crc: crc, length: length}
-	n, m := int(f.u8()), int(f.u8())
+	f.Rest = b[12:length]
+	h := &batchHeader{segment: f.U64(), offset: int64(f.U64()), number: f.U64(), prevCRC: f.U32(),
+		state: f.hardState(), bodyBytes: int64(f.U64()), crc: crc, length: length}
+	n, m := int(f.U8()), int(f.U8())
 	if n > maxRecords || m > maxRecords || length != int64(batchFixed+(n+m)*tableEntryLen) {
 		return nil, fmt.Errorf("%w: %d and %d records in %d bytes", errBatch, n, m, length)
 	}
@@ -203,15 +203,15 @@ func decodeBatchHeader(b []byte, salt, segment uint64, offset int64) (*batchHead
 }
 
 // table reads n entries of a record table.
-func (f *fields) table(n int) []tableEntry {
-	if n == 0 || n*tableEntryLen > len(f.b) {
-		f.bad = f.bad || n != 0
+func (f *decoder) table(n int) []tableEntry {
+	if n == 0 || n*tableEntryLen > len(f.Rest) {
+		f.Failed = f.Failed || n != 0
 		return nil
 	}
 	t := make([]tableEntry, n)
 	for i := range t {
-		t[i] = tableEntry{kind: core.RecordKind(f.u8()), instance: core.Instance(f.u64()),
-			ballot: f.ballot(), length: f.u32(), crc: f.u32()}
+		t[i] = tableEntry{kind: core.RecordKind(f.U8()), instance: core.Instance(f.U64()),
+			ballot: f.ballot(), length: f.U32(), crc: f.U32()}
 		t[i].fromStoredForm()
 	}
 	return t

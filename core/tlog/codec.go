@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/le"
 )
 
 // pageBytes is the unit of the files, in bytes: batches and headers begin at its
@@ -52,81 +53,39 @@ func allZero(b []byte) bool {
 	return true
 }
 
-// fields reads foreign bytes. The first field that isn't there sets bad, and all
-// later ones are zero: callers ask once, at the end.
-type fields struct {
-	b   []byte
-	bad bool
-}
+// decoder adds the types of the log's formats to a byte reader.
+type decoder struct{ le.Reader }
 
-func (f *fields) take(n int) []byte {
-	if f.bad || n < 0 || n > len(f.b) {
-		f.bad = true
-		return nil
-	}
-	p := f.b[:n:n]
-	f.b = f.b[n:]
-	return p
-}
+func newDecoder(b []byte) decoder { return decoder{le.Reader{Rest: b}} }
 
-func (f *fields) u8() byte {
-	if p := f.take(1); p != nil {
-		return p[0]
-	}
-	return 0
-}
-
-func (f *fields) u16() uint16 {
-	if p := f.take(2); p != nil {
-		return binary.LittleEndian.Uint16(p)
-	}
-	return 0
-}
-
-func (f *fields) u32() uint32 {
-	if p := f.take(4); p != nil {
-		return binary.LittleEndian.Uint32(p)
-	}
-	return 0
-}
-
-func (f *fields) u64() uint64 {
-	if p := f.take(8); p != nil {
-		return binary.LittleEndian.Uint64(p)
-	}
-	return 0
-}
-
-func (f *fields) str() string { return string(f.take(int(f.u16()))) }
-
-func (f *fields) incarnation() (i core.Incarnation) {
-	copy(i[:], f.take(len(i)))
+func (f *decoder) incarnation() (i core.Incarnation) {
+	copy(i[:], f.Take(len(i)))
 	return i
 }
 
-func (f *fields) ballot() core.Ballot {
-	return core.Ballot{Round: f.u64(), Member: core.MemberID(f.u32())}
+func (f *decoder) ballot() core.Ballot {
+	return core.Ballot{Round: f.U64(), Member: core.MemberID(f.U32())}
 }
 
-func (f *fields) hardState() core.HardState {
-	return core.HardState{Promised: f.ballot(), Commit: core.Instance(f.u64()),
-		LongestLease: time.Duration(f.u64())}
+func (f *decoder) hardState() core.HardState {
+	return core.HardState{Promised: f.ballot(), Commit: core.Instance(f.U64()),
+		LongestLease: time.Duration(f.U64())}
 }
 
-var le = binary.LittleEndian
+var endian = binary.LittleEndian
 
 func appendStr(dst []byte, s string) []byte {
-	return append(le.AppendUint16(dst, uint16(len(s))), s...)
+	return append(endian.AppendUint16(dst, uint16(len(s))), s...)
 }
 
 func appendBallot(dst []byte, b core.Ballot) []byte {
-	return le.AppendUint32(le.AppendUint64(dst, b.Round), uint32(b.Member))
+	return endian.AppendUint32(endian.AppendUint64(dst, b.Round), uint32(b.Member))
 }
 
 func appendHardState(dst []byte, s core.HardState) []byte {
 	dst = appendBallot(dst, s.Promised)
-	dst = le.AppendUint64(dst, uint64(s.Commit))
-	return le.AppendUint64(dst, uint64(s.LongestLease))
+	dst = endian.AppendUint64(dst, uint64(s.Commit))
+	return endian.AppendUint64(dst, uint64(s.LongestLease))
 }
 
 // saneState reports whether a decoded state is one that we could have written.

@@ -96,7 +96,7 @@ func (d *damage) addForgotten(above core.Instance, id core.MemberID, addr addres
 // the record, and the node learns all entries again.
 func addDamage(sum, batch uint64) uint64 {
 	h := fnv.New64a()
-	_, _ = h.Write(le.AppendUint64(nil, batch))
+	_, _ = h.Write(endian.AppendUint64(nil, batch))
 	return sum + h.Sum64()
 }
 

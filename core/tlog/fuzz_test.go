@@ -19,8 +19,8 @@ func FuzzBatch(f *testing.F) {
 	f.Add([]byte(batchMagic), false)
 	f.Fuzz(func(t *testing.T, b []byte, sum bool) {
 		if sum && len(b) >= batchFixed {
-			length := min(int(le.Uint32(b[8:])), len(b))
-			le.PutUint32(b[4:], crcOf(salted(9), b[min(8, length):max(length, 8)]))
+			length := min(int(endian.Uint32(b[8:])), len(b))
+			endian.PutUint32(b[4:], crcOf(salted(9), b[min(8, length):max(length, 8)]))
 		}
 		h, err := decodeBatchHeader(b, 9, 3, 8192)
 		if err != nil {
@@ -40,8 +40,8 @@ func FuzzSegmentHeader(f *testing.F) {
 	f.Add([]byte(segmentMagic), false)
 	f.Fuzz(func(t *testing.T, b []byte, sum bool) {
 		if sum && len(b) >= segmentFixed {
-			length := min(int(le.Uint32(b[16:])), len(b))
-			le.PutUint32(b[12:], crcOf(0, b[min(16, length):max(length, 16)]))
+			length := min(int(endian.Uint32(b[16:])), len(b))
+			endian.PutUint32(b[12:], crcOf(0, b[min(16, length):max(length, 16)]))
 		}
 		d := simdisk.NewMem(0)
 		file, err := d.Create("s")
@@ -117,12 +117,12 @@ func resum(b []byte, at int) {
 	case len(page) < 200:
 	case string(page[:4]) == batchMagic:
 		head, err := readHeadOf(b)
-		if length := int(le.Uint32(page[8:])); err == nil && length >= 12 && length <= len(page) {
-			le.PutUint32(page[4:], crcOf(salted(head.salt), page[8:length]))
+		if length := int(endian.Uint32(page[8:])); err == nil && length >= 12 && length <= len(page) {
+			endian.PutUint32(page[4:], crcOf(salted(head.salt), page[8:length]))
 		}
 	case string(page[:8]) == segmentMagic || string(page[:8]) == idMagic:
-		if length := int(le.Uint32(page[16:])); length >= 16 && length <= len(page) {
-			le.PutUint32(page[12:], crcOf(0, page[16:length]))
+		if length := int(endian.Uint32(page[16:])); length >= 16 && length <= len(page) {
+			endian.PutUint32(page[12:], crcOf(0, page[16:length]))
 		}
 	}
 }

@@ -23,14 +23,14 @@ const preambleLen = 20
 
 // begin returns the preamble, with checksum and length still zero, in a buffer of two pages.
 func (h headerFormat) begin() []byte {
-	b := le.AppendUint32(append(make([]byte, 0, 2*pageBytes), h.magic...), h.version)
+	b := endian.AppendUint32(append(make([]byte, 0, 2*pageBytes), h.magic...), h.version)
 	return append(b, make([]byte, preambleLen-len(b))...)
 }
 
 // end fills in length and checksum, and pads.
 func (h headerFormat) end(b []byte) []byte {
-	le.PutUint32(b[16:], uint32(len(b)))
-	le.PutUint32(b[12:], crcOf(0, b[16:]))
+	endian.PutUint32(b[16:], uint32(len(b)))
+	endian.PutUint32(b[12:], crcOf(0, b[16:]))
 	return pad(b)
 }
 
@@ -40,25 +40,25 @@ func (h headerFormat) withSecondCopy(one []byte) []byte {
 	both := append(one, one...)
 	two := both[len(one):]
 	two[preambleLen] = 2
-	le.PutUint32(two[12:], crcOf(0, two[16:le.Uint32(two[16:])]))
+	endian.PutUint32(two[12:], crcOf(0, two[16:endian.Uint32(two[16:])]))
 	return both
 }
 
 // isSecondCopy reports whether two begins with an intact second copy of the intact header one.
 func (h headerFormat) isSecondCopy(one, two []byte) bool {
 	f, length, version, err := h.open(two)
-	return err == nil && version == le.Uint32(one[8:]) && f.copyNumber(2) == nil &&
-		length == le.Uint32(one[16:]) && len(two) >= len(one) && bytes.Equal(f.b, one[preambleLen+1:length]) &&
+	return err == nil && version == endian.Uint32(one[8:]) && f.copyNumber(2) == nil &&
+		length == endian.Uint32(one[16:]) && len(two) >= len(one) && bytes.Equal(f.Rest, one[preambleLen+1:length]) &&
 		allZero(two[length:len(one)])
 }
 
 // open checks the beginning of b, and returns the fields, the length of the whole,
 // and its version.
-func (h headerFormat) open(b []byte) (f fields, length, version uint32, err error) {
-	f = fields{b: b}
-	magic, version, crc, length := f.take(8), f.u32(), f.u32(), f.u32()
+func (h headerFormat) open(b []byte) (f decoder, length, version uint32, err error) {
+	f = newDecoder(b)
+	magic, version, crc, length := f.Take(8), f.U32(), f.U32(), f.U32()
 	switch {
-	case f.bad || string(magic) != h.magic:
+	case f.Failed || string(magic) != h.magic:
 		return f, 0, 0, h.errInvalid
 	case version > h.version && (int64(length) > int64(len(b)) || length >= preambleLen && crcOf(0, b[16:length]) == crc):
 		return f, 0, 0, fmt.Errorf("%w: version %d", errNewerSegment, version)
@@ -67,12 +67,12 @@ func (h headerFormat) open(b []byte) (f fields, length, version uint32, err erro
 	case version == 0 || version > h.version || crcOf(0, b[16:length]) != crc:
 		return f, 0, 0, fmt.Errorf("%w: checksum", h.errInvalid)
 	}
-	return fields{b: b[preambleLen:length]}, length, version, nil
+	return newDecoder(b[preambleLen:length]), length, version, nil
 }
 
 // copyNumber reads which of the two copies this is.
-func (f *fields) copyNumber(which byte) error {
-	if got := f.u8(); got != which {
+func (f *decoder) copyNumber(which byte) error {
+	if got := f.U8(); got != which {
 		return fmt.Errorf("%w: copy %d where copy %d belongs", errSegment, got, which)
 	}
 	return nil

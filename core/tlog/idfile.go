@@ -61,10 +61,10 @@ func (id *idFile) encode() []byte {
 	}
 	b := h.begin()
 	if id.minVersion != 0 {
-		b = le.AppendUint64(append(b, id.minVersion), uint64(id.minVersionSince))
+		b = endian.AppendUint64(append(b, id.minVersion), uint64(id.minVersionSince))
 	}
 	b = append(b, id.incarnation[:]...)
-	b = le.AppendUint64(b, id.newest)
+	b = endian.AppendUint64(b, id.newest)
 	b = appendStr(appendStr(b, id.cluster), id.node)
 	b = idFormat.end(b)
 	return append(b, b...)
@@ -89,13 +89,13 @@ func decodeID(b []byte) (*idFile, error) {
 	}
 	id := new(idFile)
 	if version > 1 {
-		id.minVersion, id.minVersionSince = f.u8(), core.Instance(f.u64())
+		id.minVersion, id.minVersionSince = f.U8(), core.Instance(f.U64())
 	}
-	id.incarnation, id.newest, id.cluster, id.node = f.incarnation(), f.u64(), f.str(), f.str()
+	id.incarnation, id.newest, id.cluster, id.node = f.incarnation(), f.U64(), f.Text(), f.Text()
 	if id.minVersion > core.Version {
 		return nil, newerID(b)
 	}
-	if f.bad || version > 1 && id.minVersion < 2 || len(f.b) != 0 || id.incarnation.IsZero() || id.newest > maxNumber {
+	if f.Failed || version > 1 && id.minVersion < 2 || len(f.Rest) != 0 || id.incarnation.IsZero() || id.newest > maxNumber {
 		return nil, fmt.Errorf("%w: fields", errID)
 	}
 	return id, nil
@@ -104,9 +104,9 @@ func decodeID(b []byte) (*idFile, error) {
 // newerID returns an error that names the version which an ID requires; nil if the ID names no
 // newer one.
 func newerID(b []byte) error {
-	f := fields{b: b[min(preambleLen, len(b)):]}
-	e := &core.NewerError{Cluster: f.u8(), Since: core.Instance(f.u64()), Speaks: core.Version}
-	if f.bad || e.Cluster <= core.Version || e.Since > maxInstance {
+	f := newDecoder(b[min(preambleLen, len(b)):])
+	e := &core.NewerError{Cluster: f.U8(), Since: core.Instance(f.U64()), Speaks: core.Version}
+	if f.Failed || e.Cluster <= core.Version || e.Since > maxInstance {
 		return nil
 	}
 	return fmt.Errorf("%w (T105; %w)", e, ErrNewer)

@@ -48,14 +48,14 @@ type manifest struct {
 // encode returns a slot.
 func (m *manifest) encode() []byte {
 	b := append([]byte{}, baseMagic...)
-	b = le.AppendUint32(b, baseVersion)
+	b = endian.AppendUint32(b, baseVersion)
 	b = append(b, 0, 0, 0, 0)
 	b = append(b, m.incarnation[:]...)
-	b = le.AppendUint64(b, m.serial)
-	b = le.AppendUint64(b, m.oldest)
-	b = le.AppendUint64(b, uint64(m.base))
+	b = endian.AppendUint64(b, m.serial)
+	b = endian.AppendUint64(b, m.oldest)
+	b = endian.AppendUint64(b, uint64(m.base))
 	b = append(b, make([]byte, baseLen-len(b))...)
-	le.PutUint32(b[12:], crcOf(0, b[16:]))
+	endian.PutUint32(b[12:], crcOf(0, b[16:]))
 	b = pad(b)
 	return append(b, b...)
 }
@@ -65,12 +65,12 @@ func (m *manifest) offset() int64 { return int64(m.serial%2) * baseSlotBytes }
 
 // decodeManifest reads one page, and reports whether it is an intact copy.
 func decodeManifest(b []byte) (*manifest, bool) {
-	f := fields{b: b}
-	magic, version, crc := f.take(8), f.u32(), f.u32()
+	f := newDecoder(b)
+	magic, version, crc := f.Take(8), f.U32(), f.U32()
 	if len(b) < baseLen || string(magic) != baseMagic || version != baseVersion || crcOf(0, b[16:baseLen]) != crc {
 		return nil, false
 	}
-	m := &manifest{incarnation: f.incarnation(), serial: f.u64(), oldest: f.u64(), base: core.Instance(f.u64())}
+	m := &manifest{incarnation: f.incarnation(), serial: f.U64(), oldest: f.U64(), base: core.Instance(f.U64())}
 	return m, m.oldest <= maxNumber && m.base <= maxInstance+1
 }
 

@@ -119,7 +119,7 @@ func (h *history) after(n int) (state core.HardState, best map[core.Instance]cor
 			case core.RecordGenesis:
 				genesis = true
 			case core.RecordAdopted:
-				adopted |= core.SeatSet(le.Uint64(r.Bytes))
+				adopted |= core.SeatSet(endian.Uint64(r.Bytes))
 			default:
 				if !r.Ballot.Less(best[r.Instance].Ballot) {
 					best[r.Instance] = core.Entry{Instance: r.Instance, Ballot: r.Ballot, Value: r.Bytes}

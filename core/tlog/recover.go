@@ -155,7 +155,7 @@ func (r *recovery) applyRecord(s *scanner, f region, i int) error {
 	case core.RecordSetting:
 		r.applySetting(b)
 	default:
-		r.adopted |= core.SeatSet(le.Uint64(b))
+		r.adopted |= core.SeatSet(endian.Uint64(b))
 	}
 	return nil
 }

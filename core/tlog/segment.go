@@ -137,16 +137,16 @@ func (c *summary) addRecord(e *tableEntry) {
 }
 
 func (c *summary) encode(dst []byte) []byte {
-	dst = le.AppendUint64(le.AppendUint64(dst, uint64(c.min)), uint64(c.max))
-	dst = le.AppendUint64(dst, c.entries)
+	dst = endian.AppendUint64(endian.AppendUint64(dst, uint64(c.min)), uint64(c.max))
+	dst = endian.AppendUint64(dst, c.entries)
 	if c.notices {
 		return append(dst, 1)
 	}
 	return append(dst, 0)
 }
 
-func (f *fields) content() summary {
-	return summary{min: core.Instance(f.u64()), max: core.Instance(f.u64()), entries: f.u64(), notices: f.u8() != 0}
+func (f *decoder) content() summary {
+	return summary{min: core.Instance(f.U64()), max: core.Instance(f.U64()), entries: f.U64(), notices: f.U8() != 0}
 }
 
 // size returns the length of both copies.
@@ -167,23 +167,23 @@ func (h *segmentHeader) encode() []byte {
 	}
 	b := append(format.begin(), 1)
 	for _, x := range []uint64{h.number, h.salt} {
-		b = le.AppendUint64(b, x)
+		b = endian.AppendUint64(b, x)
 	}
 	b = append(b, h.incarnation[:]...)
 	for _, x := range []uint64{h.prev, h.prevLast, h.replaced, h.firstBatch, h.lastCarried, uint64(h.base)} {
-		b = le.AppendUint64(b, x)
+		b = endian.AppendUint64(b, x)
 	}
 	b = appendHardState(b, h.state)
-	b = le.AppendUint64(b, uint64(h.adopted))
-	b = le.AppendUint32(b, h.prevCRC)
-	b = append(le.AppendUint32(b, uint32(len(h.genesis))), h.genesis...)
+	b = endian.AppendUint64(b, uint64(h.adopted))
+	b = endian.AppendUint32(b, h.prevCRC)
+	b = append(endian.AppendUint32(b, uint32(len(h.genesis))), h.genesis...)
 	b = appendStr(appendStr(b, h.cluster), h.node)
 	b = append(b, byte(len(h.prevTable)))
 	b = appendTable(b, h.prevTable)
-	b = h.prevSummary.encode(le.AppendUint64(b, h.oldest))
+	b = h.prevSummary.encode(endian.AppendUint64(b, h.oldest))
 	b = appendStr(b, string(h.setting))
 	if f := h.forgotten; f.present {
-		b = le.AppendUint64(le.AppendUint32(b, uint32(f.maxVoidID)), uint64(f.lostAbove))
+		b = endian.AppendUint64(endian.AppendUint32(b, uint32(f.maxVoidID)), uint64(f.lostAbove))
 	}
 	return segmentFormat.withSecondCopy(segmentFormat.end(b))
 }
@@ -204,21 +204,21 @@ func decodeSegmentHeader(b []byte, which byte) (h *segmentHeader, size int64, er
 	if err != nil {
 		return nil, 0, err
 	}
-	h = &segmentHeader{number: f.u64(), salt: f.u64(), incarnation: f.incarnation(), prev: f.u64(),
-		prevLast: f.u64(), replaced: f.u64(), firstBatch: f.u64(), lastCarried: f.u64(), base: core.Instance(f.u64()),
-		state: f.hardState(), adopted: core.SeatSet(f.u64()), prevCRC: f.u32()}
-	h.genesis = append([]byte(nil), f.take(int(f.u32()))...)
-	h.cluster, h.node = f.str(), f.str()
-	h.prevTable = f.table(int(f.u8()))
+	h = &segmentHeader{number: f.U64(), salt: f.U64(), incarnation: f.incarnation(), prev: f.U64(),
+		prevLast: f.U64(), replaced: f.U64(), firstBatch: f.U64(), lastCarried: f.U64(), base: core.Instance(f.U64()),
+		state: f.hardState(), adopted: core.SeatSet(f.U64()), prevCRC: f.U32()}
+	h.genesis = append([]byte(nil), f.Take(int(f.U32()))...)
+	h.cluster, h.node = f.Text(), f.Text()
+	h.prevTable = f.table(int(f.U8()))
 	if version > 1 {
-		h.hasSummary, h.oldest, h.prevSummary = true, f.u64(), f.content()
-		h.setting = append([]byte(nil), f.take(int(f.u16()))...)
+		h.hasSummary, h.oldest, h.prevSummary = true, f.U64(), f.content()
+		h.setting = append([]byte(nil), f.Take(int(f.U16()))...)
 	}
 	if version > 2 {
-		h.forgotten = forgotten{true, core.MemberID(f.u32()), core.Instance(f.u64())}
+		h.forgotten = forgotten{true, core.MemberID(f.U32()), core.Instance(f.U64())}
 	}
 	size = padded(int64(length))
-	if f.bad || len(f.b) != 0 || int64(len(b)) < size || !allZero(b[length:size]) {
+	if !f.Done() || int64(len(b)) < size || !allZero(b[length:size]) {
 		return nil, 0, fmt.Errorf("%w: fields", errSegment)
 	}
 	return h, size, h.check()

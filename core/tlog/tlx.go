@@ -90,12 +90,12 @@ func (h *compressedHead) blockLen(k int) int {
 func (h *compressedHead) encode() []byte {
 	packed := s2.Encode(nil, h.rawHeader)
 	b := append(compressedFormat.begin(), 1)
-	b = le.AppendUint64(le.AppendUint64(b, h.number), uint64(h.rawBytes))
+	b = endian.AppendUint64(endian.AppendUint64(b, h.number), uint64(h.rawBytes))
 	for _, n := range []int{len(h.rawHeader), len(packed), len(h.blocks)} {
-		b = le.AppendUint32(b, uint32(n))
+		b = endian.AppendUint32(b, uint32(n))
 	}
 	for _, f := range h.blocks {
-		b = le.AppendUint32(le.AppendUint32(b, f.length), f.crc)
+		b = endian.AppendUint32(endian.AppendUint32(b, f.length), f.crc)
 	}
 	b = append(b, packed...)
 	return compressedFormat.withSecondCopy(compressedFormat.end(b))
@@ -127,21 +127,21 @@ func checkCompressedHead(b []byte, which byte) (h *compressedHead, packed []byte
 	if err != nil {
 		return nil, nil, 0, err
 	}
-	head := newCompressedHead(version, f.u64(), int64(f.u64()))
+	head := newCompressedHead(version, f.U64(), int64(f.U64()))
 	h = &head
-	headerLen, inFile, n := int64(f.u32()), int(f.u32()), int64(f.u32())
+	headerLen, inFile, n := int64(f.U32()), int(f.U32()), int64(f.U32())
 	size = padded(int64(length))
-	if headerLen > maxRawHeader || h.rawBytes < headerLen || h.rawBytes > maxBlocks*blockBytes || n != h.blockCount(headerLen) || n*8 > int64(len(f.b)) {
+	if headerLen > maxRawHeader || h.rawBytes < headerLen || h.rawBytes > maxBlocks*blockBytes || n != h.blockCount(headerLen) || n*8 > int64(len(f.Rest)) {
 		return nil, nil, 0, fmt.Errorf("%w: %d frames for %d bytes behind %d", errSegment, n, h.rawBytes, headerLen)
 	}
 	off := 2 * size
 	h.blocks = make([]block, n)
 	for k := range h.blocks {
-		h.blocks[k] = block{off, f.u32(), f.u32()}
+		h.blocks[k] = block{off, f.U32(), f.U32()}
 		off += int64(h.blocks[k].length)
 	}
-	packed = f.take(inFile)
-	if got, err := s2.DecodedLen(packed); f.bad || len(f.b) != 0 || err != nil || int64(got) != headerLen {
+	packed = f.Take(inFile)
+	if got, err := s2.DecodedLen(packed); !f.Done() || err != nil || int64(got) != headerLen {
 		return nil, nil, 0, fmt.Errorf("%w: the segment's own", errSegment)
 	}
 	return h, packed, size, nil

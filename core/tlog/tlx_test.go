@@ -190,21 +190,21 @@ func resumCompressed(b []byte) {
 			return
 		}
 		page := b[at:]
-		n, length := int(le.Uint32(page[45:])), int(le.Uint32(page[16:]))
+		n, length := int(endian.Uint32(page[45:])), int(endian.Uint32(page[16:]))
 		if length < compressedFixed || length > len(page) {
 			continue
 		}
 		off := 2 * int(padded(int64(length)))
 		for k := 0; k < n && compressedFixed+8*k+8 <= length; k++ {
 			entry := page[compressedFixed+8*k:]
-			size := int(le.Uint32(entry))
+			size := int(endian.Uint32(entry))
 			if size > len(b) || off+size > len(b) {
 				break
 			}
-			le.PutUint32(entry[4:], crcOf(salted(le.Uint64(page[21:])), b[off:off+size]))
+			endian.PutUint32(entry[4:], crcOf(salted(endian.Uint64(page[21:])), b[off:off+size]))
 			off += size
 		}
-		le.PutUint32(page[12:], crcOf(0, page[16:length]))
+		endian.PutUint32(page[12:], crcOf(0, page[16:length]))
 	}
 }
 

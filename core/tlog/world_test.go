@@ -157,7 +157,7 @@ func (w *world) held(n int) (state core.HardState, best map[core.Instance]core.E
 			case core.RecordGenesis:
 				repeated[0] = "genesis"
 			case core.RecordAdopted:
-				adopted |= core.SeatSet(le.Uint64(r.Bytes))
+				adopted |= core.SeatSet(endian.Uint64(r.Bytes))
 			case core.RecordSetting:
 				repeated[2] = string(r.Bytes)
 			default:

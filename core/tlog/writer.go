@@ -114,7 +114,7 @@ func (w *writer) rememberForHeader(recs []core.Record) {
 		case core.RecordGenesis:
 			w.genesis = recs[i].Bytes
 		case core.RecordAdopted:
-			w.adopted = core.SeatSet(le.Uint64(recs[i].Bytes))
+			w.adopted = core.SeatSet(endian.Uint64(recs[i].Bytes))
 		case core.RecordSetting:
 			w.setting = laterSetting(w.setting, recs[i].Bytes)
 		case core.RecordForgotten:
@@ -267,7 +267,7 @@ func (w *writer) undo(old *writer) {
 func (w *writer) beginSegment(h segmentHeader) error {
 	var salt [8]byte
 	w.opts.Rand(salt[:])
-	h.number, h.salt = w.id.newest+1, le.Uint64(salt[:])
+	h.number, h.salt = w.id.newest+1, endian.Uint64(salt[:])
 	h.incarnation, h.cluster, h.node = w.id.incarnation, w.id.cluster, w.id.node
 	h.base, h.oldest = w.base, w.oldest
 	h.genesis, h.adopted, h.setting, h.prevCRC = w.genesis, w.adopted, w.setting, w.prevCRC
