@@ -83,7 +83,7 @@ func walk(pg *pager, head *parsedHeader, next *segmentHeader, v visitor) error {
 func walkSegment(pg *pager, head *parsedHeader, next *segmentHeader, v visitor, bodies bool) error {
 	w := walker{v: v, checkBodies: bodies, nextNumber: head.firstBatch, scan: scanner{pg: pg, segment: head.number, salt: head.salt,
 		off: head.batchesOffset, end: pg.size}, prevCRC: head.prevCRC}
-	lastSynced := head.lastCarried // batches through must were synced
+	lastSynced := head.lastCarried
 	if next != nil {
 		lastSynced = max(lastSynced, next.prevLast)
 	}

@@ -3,7 +3,6 @@ package tlog
 import (
 	"cmp"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -217,28 +216,6 @@ func (l *Log) Close() error {
 	return err
 }
 
-// segmentName returns the name of a segment's file: 001.tlog.
-func segmentName(number uint64) string { return fmt.Sprintf("%03d.tlog", number) }
-
-// compressedName returns the name of a compressed segment's file: 001.tlx.
-func compressedName(number uint64) string { return fmt.Sprintf("%03d.tlx", number) }
-
 // Archived reports whether a file of a log directory is a compressed segment, or
 // becomes one: a host may keep these on another disk.
 func Archived(name string) bool { return strings.Contains(name, ".tlx") || name == compressedTemp }
-
-// segmentNumber returns the number in the name of a segment's file, and whether it
-// is a compressed one; ok is false for other names.
-func segmentNumber(name string) (number uint64, tlx, ok bool) {
-	digits, tlx := strings.CutSuffix(name, ".tlx")
-	if !tlx {
-		if digits, ok = strings.CutSuffix(name, ".tlog"); !ok {
-			return 0, false, false
-		}
-	}
-	number, err := strconv.ParseUint(digits, 10, 63)
-	if err != nil || tlx && compressedName(number) != name || !tlx && segmentName(number) != name {
-		return 0, false, false
-	}
-	return number, tlx, true
-}

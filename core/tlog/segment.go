@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
+	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -317,4 +319,26 @@ func findSegmentHeader(b []byte) (*parsedHeader, error) {
 		}
 	}
 	return nil, err1
+}
+
+// segmentName returns the name of a segment's file: 001.tlog.
+func segmentName(number uint64) string { return fmt.Sprintf("%03d.tlog", number) }
+
+// compressedName returns the name of a compressed segment's file: 001.tlx.
+func compressedName(number uint64) string { return fmt.Sprintf("%03d.tlx", number) }
+
+// segmentNumber returns the number in the name of a segment's file, and whether it
+// is a compressed one; ok is false for other names.
+func segmentNumber(name string) (number uint64, tlx, ok bool) {
+	digits, tlx := strings.CutSuffix(name, ".tlx")
+	if !tlx {
+		if digits, ok = strings.CutSuffix(name, ".tlog"); !ok {
+			return 0, false, false
+		}
+	}
+	number, err := strconv.ParseUint(digits, 10, 63)
+	if err != nil || tlx && compressedName(number) != name || !tlx && segmentName(number) != name {
+		return 0, false, false
+	}
+	return number, tlx, true
 }

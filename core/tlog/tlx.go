@@ -215,13 +215,13 @@ func (c *compressedReader) findHead(b []byte) (found bool, err error) {
 	return false, err1
 }
 
-// Size implements source: the uncompressed length.
+// Size implements segmentReader: the uncompressed length.
 func (c *compressedReader) Size() (int64, error) { return c.rawBytes, nil }
 
-// Close implements source.
+// Close implements segmentReader.
 func (c *compressedReader) Close() error { return c.f.Close() }
 
-// ReadAt implements source.
+// ReadAt implements segmentReader.
 func (c *compressedReader) ReadAt(p []byte, off int64) (int, error) {
 	n := 0
 	for n < len(p) && off < c.rawBytes {
@@ -318,7 +318,7 @@ func (f *reopeningFile) suspend() {
 	f.File = nil
 }
 
-// ReadAt implements source.
+// ReadAt implements segmentReader.
 func (f *reopeningFile) ReadAt(p []byte, off int64) (int, error) {
 	if f.File == nil {
 		file, err := f.d.Open(f.path)
@@ -330,7 +330,7 @@ func (f *reopeningFile) ReadAt(p []byte, off int64) (int, error) {
 	return f.File.ReadAt(p, off)
 }
 
-// Close implements source.
+// Close implements segmentReader.
 func (f *reopeningFile) Close() error {
 	if f.File == nil {
 		return nil
