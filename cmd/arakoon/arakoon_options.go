@@ -15,13 +15,11 @@ type arakoonOption struct {
 	args []argKind
 	// action options choose what is done; the last one counts.
 	action bool
-	// missing options are known to Arakoon and not offered here; the text says
-	// what to use instead, if there is anything.
-	missing string
+	// missing options are known to Arakoon and not offered here.
+	missing bool
+	hint    string // what to use instead of a missing option; may be empty
 	help    string
 }
-
-const notHere = "not offered by this version"
 
 var (
 	oneString  = []argKind{argString}
@@ -69,51 +67,51 @@ var arakoonOptions = []arakoonOption{
 	{name: "--version", action: true, help: "  prints the version"},
 	{name: "-help", action: true, help: "  prints this list"},
 
-	{name: "-daemonize", missing: "use the service manager of the system"},
-	{name: "-catchup-only", missing: "a node catches up by itself when it is started"},
-	{name: "-source-node", args: oneString, missing: notHere},
-	{name: "-autofix", missing: "a torn end of the log is repaired at every start; other damage is refused"},
-	{name: "--test-node", args: oneString, action: true, missing: "use: arakoon dev"},
-	{name: "--benchmark", action: true, missing: notHere},
-	{name: "-max_n", args: []argKind{argInt}, missing: notHere},
-	{name: "-key_size", args: []argKind{argInt}, missing: notHere},
-	{name: "-value_size", args: []argKind{argInt}, missing: notHere},
-	{name: "-tx_size", args: []argKind{argInt}, missing: notHere},
-	{name: "-n_clients", args: []argKind{argInt}, missing: notHere},
-	{name: "-scenario", args: oneString, missing: notHere},
-	{name: "--load", args: []argKind{argInt}, action: true, missing: notHere},
-	{name: "-tls-ca-cert", args: oneString, missing: "connections are not encrypted in this version"},
-	{name: "-tls-cert", args: oneString, missing: "connections are not encrypted in this version"},
-	{name: "-tls-key", args: oneString, missing: "connections are not encrypted in this version"},
-	{name: "-tls-version", args: oneString, missing: "connections are not encrypted in this version"},
-	{name: "--nursery-init", args: oneString, action: true, missing: notHere},
-	{name: "--nursery-migrate", args: []argKind{argString, argString, argString}, action: true, missing: notHere},
-	{name: "--nursery-delete", args: oneString, action: true, missing: notHere},
-	{name: "--dump-tlog", args: oneString, action: true, missing: "use: arakoon log dump DIR"},
-	{name: "--truncate-tlog", args: oneString, action: true, missing: "a torn end of the log is cut at every start"},
-	{name: "--strip-tlog", args: oneString, action: true, missing: "this log has no markers"},
-	{name: "--mark-tlog", args: twoStrings, action: true, missing: "this log has no markers"},
-	{name: "--unsafe-close-tlog", args: twoStrings, action: true, missing: "this log has no markers"},
-	{name: "--make-tlog", args: []argKind{argString, argInt}, action: true, missing: notHere},
-	{name: "--compress-tlog", args: oneString, action: true, missing: notHere},
-	{name: "-archive", args: oneString, missing: notHere},
-	{name: "--uncompress-tlog", args: oneString, action: true, missing: notHere},
-	{name: "--replay-tlogs", args: []argKind{argString, argString, argString}, action: true, missing: notHere},
-	{name: "-load-plugin", args: oneString, missing: notHere},
-	{name: "--inspect-store", args: oneString, action: true, missing: "use: arakoon store dump"},
-	{name: "--dev-fiddle-store-i", args: []argKind{argString, argInt}, action: true, missing: notHere},
-	{name: "--dev-set-store", args: []argKind{argString, argString, argString}, action: true, missing: notHere},
-	{name: "--collapse-local", args: []argKind{argString, argInt}, action: true, missing: "a node collapses its log itself; while it runs: arakoon node collapse"},
-	{name: "--inject-as-head", args: twoStrings, action: true, missing: "there is no head.db"},
-	{name: "--force", missing: notHere},
-	{name: "--inplace", missing: notHere},
-	{name: "--inspect-cluster", action: true, missing: "use: arakoon status"},
-	{name: "--list-tests", action: true, missing: "the tests are run by: make test"},
-	{name: "--run-all-tests", action: true, missing: "the tests are run by: make test"},
-	{name: "--run-all-tests-xml", args: oneString, action: true, missing: "the tests are run by: make test"},
-	{name: "--run-some-tests", args: oneString, action: true, missing: "the tests are run by: make test"},
-	{name: "--test-repeat", args: []argKind{argInt}, missing: "the tests are run by: make test"},
-	{name: "--run-system-tests", action: true, missing: "the tests are run by: make test"},
+	{name: "-daemonize", missing: true, hint: "use the service manager of the system"},
+	{name: "-catchup-only", missing: true, hint: "a node catches up by itself when it is started"},
+	{name: "-source-node", args: oneString, missing: true},
+	{name: "-autofix", missing: true, hint: "a torn end of the log is repaired at every start; other damage is refused"},
+	{name: "--test-node", args: oneString, action: true, missing: true, hint: "use: arakoon dev"},
+	{name: "--benchmark", action: true, missing: true},
+	{name: "-max_n", args: []argKind{argInt}, missing: true},
+	{name: "-key_size", args: []argKind{argInt}, missing: true},
+	{name: "-value_size", args: []argKind{argInt}, missing: true},
+	{name: "-tx_size", args: []argKind{argInt}, missing: true},
+	{name: "-n_clients", args: []argKind{argInt}, missing: true},
+	{name: "-scenario", args: oneString, missing: true},
+	{name: "--load", args: []argKind{argInt}, action: true, missing: true},
+	{name: "-tls-ca-cert", args: oneString, missing: true, hint: "connections are not encrypted in this version"},
+	{name: "-tls-cert", args: oneString, missing: true, hint: "connections are not encrypted in this version"},
+	{name: "-tls-key", args: oneString, missing: true, hint: "connections are not encrypted in this version"},
+	{name: "-tls-version", args: oneString, missing: true, hint: "connections are not encrypted in this version"},
+	{name: "--nursery-init", args: oneString, action: true, missing: true},
+	{name: "--nursery-migrate", args: []argKind{argString, argString, argString}, action: true, missing: true},
+	{name: "--nursery-delete", args: oneString, action: true, missing: true},
+	{name: "--dump-tlog", args: oneString, action: true, missing: true, hint: "use: arakoon log dump DIR"},
+	{name: "--truncate-tlog", args: oneString, action: true, missing: true, hint: "a torn end of the log is cut at every start"},
+	{name: "--strip-tlog", args: oneString, action: true, missing: true, hint: "this log has no markers"},
+	{name: "--mark-tlog", args: twoStrings, action: true, missing: true, hint: "this log has no markers"},
+	{name: "--unsafe-close-tlog", args: twoStrings, action: true, missing: true, hint: "this log has no markers"},
+	{name: "--make-tlog", args: []argKind{argString, argInt}, action: true, missing: true},
+	{name: "--compress-tlog", args: oneString, action: true, missing: true},
+	{name: "-archive", args: oneString, missing: true},
+	{name: "--uncompress-tlog", args: oneString, action: true, missing: true},
+	{name: "--replay-tlogs", args: []argKind{argString, argString, argString}, action: true, missing: true},
+	{name: "-load-plugin", args: oneString, missing: true},
+	{name: "--inspect-store", args: oneString, action: true, missing: true, hint: "use: arakoon store dump"},
+	{name: "--dev-fiddle-store-i", args: []argKind{argString, argInt}, action: true, missing: true},
+	{name: "--dev-set-store", args: []argKind{argString, argString, argString}, action: true, missing: true},
+	{name: "--collapse-local", args: []argKind{argString, argInt}, action: true, missing: true, hint: "a node collapses its log itself; while it runs: arakoon node collapse"},
+	{name: "--inject-as-head", args: twoStrings, action: true, missing: true, hint: "there is no head.db"},
+	{name: "--force", missing: true},
+	{name: "--inplace", missing: true},
+	{name: "--inspect-cluster", action: true, missing: true, hint: "use: arakoon status"},
+	{name: "--list-tests", action: true, missing: true, hint: "the tests are run by: make test"},
+	{name: "--run-all-tests", action: true, missing: true, hint: "the tests are run by: make test"},
+	{name: "--run-all-tests-xml", args: oneString, action: true, missing: true, hint: "the tests are run by: make test"},
+	{name: "--run-some-tests", args: oneString, action: true, missing: true, hint: "the tests are run by: make test"},
+	{name: "--test-repeat", args: []argKind{argInt}, missing: true, hint: "the tests are run by: make test"},
+	{name: "--run-system-tests", action: true, missing: true, hint: "the tests are run by: make test"},
 }
 
 // findArakoonOption returns the option of that name.

@@ -40,8 +40,8 @@ func parseArakoon(args []string) (*arakoonInvocation, error) {
 			return nil, &usageError{fmt.Sprintf("unknown option '%s'.", name)}
 		case o == nil:
 			return nil, &usageError{fmt.Sprintf("unexpected argument '%s': the verbs without dashes stand first.", name)}
-		case o.missing != "":
-			return nil, &usageError{fmt.Sprintf("option '%s' is %s.", name, reason(o.missing))}
+		case o.missing:
+			return nil, &usageError{fmt.Sprintf("option '%s' is %s.", name, o.missingText())}
 		case len(args) < len(o.args):
 			return nil, &usageError{fmt.Sprintf("option '%s' needs an argument.", name)}
 		}
@@ -54,11 +54,13 @@ func parseArakoon(args []string) (*arakoonInvocation, error) {
 	return call, nil
 }
 
-func reason(missing string) string {
-	if missing == notHere {
-		return missing
+// missingText says that the option is not offered, and what to use instead.
+func (o *arakoonOption) missingText() string {
+	const text = "not offered by this version"
+	if o.hint == "" {
+		return text
 	}
-	return notHere + ": " + missing
+	return text + ": " + o.hint
 }
 
 // applyOption applies one option.
@@ -96,7 +98,7 @@ func (c *arakoonInvocation) applyOption(o *arakoonOption, args []string) error {
 func printArakoonUsage(w io.Writer) {
 	fmt.Fprintln(w, "usage: arakoon --<action> <arguments> -<modifier> <argument>: options are processed from left to right, the last action counts")
 	for _, o := range arakoonOptions {
-		if o.missing == "" {
+		if !o.missing {
 			fmt.Fprintf(w, "  %s %s\n", o.name, o.help)
 		}
 	}

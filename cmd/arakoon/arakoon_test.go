@@ -17,8 +17,8 @@ func TestArakoonOptionsAreWhole(t *testing.T) {
 	for _, o := range arakoonOptions {
 		require.False(t, seen[o.name], o.name)
 		seen[o.name] = true
-		require.True(t, (o.help == "") == (o.missing != ""), o.name)
-		if o.action || o.missing != "" {
+		require.True(t, (o.help == "") == o.missing, o.name)
+		if o.action || o.missing {
 			continue
 		}
 		args := make([]string, len(o.args))

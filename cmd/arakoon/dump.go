@@ -58,25 +58,29 @@ var errTruncatedDump = errors.New("the dump was cut short: its last line is miss
 
 // dumpReader follows a dump from line to line.
 type dumpReader struct {
+	sawLine bool   // trackLine has been called
 	inside  bool   // between the first and the last line
 	entries int    // since the first line
 	warning string // why this may not be all; empty: it is
 	damaged bool   // what it is from was damaged
 }
 
-// doubtEmpty is the doubt before the first line.
-const doubtEmpty = "it is empty; even a dump without entries has two lines"
+// finalWarning says why the input, now read to its end, may be incomplete; "" if it is complete.
+func (d *dumpReader) finalWarning() string {
+	if !d.sawLine {
+		return "it is empty; even a dump without entries has two lines"
+	}
+	return d.warning
+}
 
 // trackLine takes a line that is none of an entry; false: it is an entry's.
 func (d *dumpReader) trackLine(a *app, line string) (bool, error) {
+	d.sawLine = true
 	if form, found := strings.CutPrefix(line, dumpBegin); found && !strings.Contains(line, "\t") {
 		if d.inside {
 			return true, errTruncatedDump
 		}
 		d.inside, d.entries = true, 0
-		if d.warning == doubtEmpty {
-			d.warning = ""
-		}
 		a.flags.hex, a.flags.base64 = form == " hex", form == " base64"
 		return true, nil
 	}

@@ -71,6 +71,13 @@ func exitCode(err error) int {
 // unreachableAdvice is the next step where no node has answered.
 const unreachableAdvice = "check that the nodes run, and that the configuration has their cluster_id, addresses and client_port"
 
+// isDiskFull reports whether the master refused an update for lack of disk space. Arakoon's
+// protocol has no return code for that, so only the message tells it from other limits. No more
+// than the advice may depend on it: a node of another version may word the message differently.
+func isDiskFull(err error) bool {
+	return errors.Is(err, client.ErrLimit) && strings.Contains(err.Error(), replica.ErrDiskFull.Error())
+}
+
 // nextStep says what to do about an error of the client; "" if it says so itself.
 func nextStep(err error) string {
 	var call *client.Error
@@ -89,7 +96,7 @@ func nextStep(err error) string {
 		return unreachableAdvice
 	case errors.Is(err, client.ErrStale):
 		return "wait until the node has caught up, or read without a stamp"
-	case errors.Is(err, client.ErrLimit) && strings.Contains(err.Error(), replica.ErrDiskFull.Error()):
+	case isDiskFull(err):
 		return "delete keys, or make room on the disk; look with: arakoon node status"
 	case errors.Is(err, client.ErrLimit):
 		return "send less at once"

@@ -118,7 +118,7 @@ func (a *app) load(ctx context.Context, name string, in io.Reader, tell func(rea
 		return err
 	}
 	defer func() { _ = c.Close() }() // every answer that counts has been read
-	l := loader{a: a, c: c, dump: dumpReader{warning: doubtEmpty}}
+	l := loader{a: a, c: c}
 	text := bufio.NewReader(in)
 	if err := refuseBinaryInput(text); err != nil {
 		return fmt.Errorf("%s: %w; nothing is stored", name, err)
@@ -148,8 +148,8 @@ func (a *app) load(ctx context.Context, name string, in io.Reader, tell func(rea
 	if err != nil {
 		return fmt.Errorf("%s: %w; %d entries are stored", name, err, l.stored)
 	}
-	if l.dump.warning != "" {
-		fmt.Fprintf(a.stderr, "warning: %s: %s\n", name, l.dump.warning)
+	if warning := l.dump.finalWarning(); warning != "" {
+		fmt.Fprintf(a.stderr, "warning: %s: %s\n", name, warning)
 	}
 	if a.isJSON() {
 		err = a.json(object{"stored": l.stored})
@@ -189,7 +189,7 @@ func (l *loader) addLine(ctx context.Context, line string) error {
 	if l.stored+l.entries == 0 && dumpHead.MatchString(line) {
 		return nil
 	}
-	if mark, err := l.dump.trackLine(l.a, line); mark {
+	if delimiter, err := l.dump.trackLine(l.a, line); delimiter {
 		return err
 	}
 	k, v, found := strings.Cut(line, "\t")

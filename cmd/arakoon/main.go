@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/spf13/pflag"
+
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
 
@@ -44,7 +46,8 @@ func run(args []string, in io.Reader, out, errw io.Writer) int {
 	err := root.ExecuteContext(ctx)
 	if err != nil && !a.verbStarted {
 		text := err.Error()
-		if strings.HasPrefix(text, "unknown shorthand flag") {
+		var unknown *pflag.NotExistError
+		if errors.As(err, &unknown) && unknown.GetSpecifiedShortnames() != "" {
 			text += "; a key or value that begins with - goes behind --"
 		}
 		err = &usageError{text}

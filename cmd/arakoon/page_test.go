@@ -53,7 +53,7 @@ func page() string {
 	b.WriteString("\n## Arakoon's own forms\n\nOptions are processed from left to right, the last action counts. Outputs and exit\ncodes are Arakoon's.\n\n| option | |\n|---|---|\n")
 	var missing []string
 	for _, o := range arakoonOptions {
-		if o.missing != "" {
+		if o.missing {
 			missing = append(missing, "`"+o.name+"`")
 			continue
 		}

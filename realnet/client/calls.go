@@ -70,7 +70,7 @@ func (c *Client) query(ctx context.Context, q command.Query, key string, opts []
 func (c *Client) update(ctx context.Context, u command.Update, key string) (wire.Reply, error) {
 	op := wire.UpdateOp(u)
 	if err := command.DefaultLimits().Check(u); err != nil {
-		s := attemptLog{op: op.String(), key: key}
+		s := attemptLog{op: op, key: key}
 		return wire.Reply{}, s.fail(ErrLimit, fmt.Errorf("the update takes %d bytes; a value must be shorter than %d and an update at most %d",
 			command.Size(u), command.MaxValueBytes, command.MaxUpdateBytes))
 	}
@@ -227,7 +227,7 @@ func (c *Client) Apply(ctx context.Context, s *Sequence) error {
 
 // WhoMaster finds the master and returns its name. While there is none it waits.
 func (c *Client) WhoMaster(ctx context.Context) (string, error) {
-	s := attemptLog{op: wire.OpWhoMaster.String()}
+	s := attemptLog{op: wire.OpWhoMaster}
 	for n := 0; ; n++ {
 		if err := c.backOff(ctx, n); err != nil {
 			return "", c.failCall(&s, ErrNoMaster, err)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 // What a caller may branch on, with errors.Is. The error itself is an *Error.
@@ -125,7 +126,7 @@ func Retryable(err error) bool {
 }
 
 // sentinelFor is the package's error for a code that a server gave.
-func sentinelFor(code command.Code, op string) error {
+func sentinelFor(code command.Code, op wire.Op) error {
 	switch code {
 	case command.CodeNotFound:
 		return ErrNotFound
@@ -138,7 +139,7 @@ func sentinelFor(code command.Code, op string) error {
 	case command.CodeUserFunctionFailure:
 		return ErrUserFunction
 	case command.CodeBadInput:
-		if op == "USER_FUNCTION" {
+		if op == wire.OpUserFunction {
 			return ErrUserFunction
 		}
 		return ErrLimit
@@ -149,7 +150,8 @@ func sentinelFor(code command.Code, op string) error {
 
 // attemptLog is what happened to a call so far.
 type attemptLog struct {
-	op, key  string
+	op       wire.Op
+	key      string
 	attempts int
 	failures []Failure
 }
@@ -166,11 +168,11 @@ func (s *attemptLog) recordFailure(endpoint string, err error) {
 
 // fail ends the story without a server's word.
 func (s *attemptLog) fail(err, cause error) error {
-	return &Error{Op: s.op, Key: s.key, Attempts: s.attempts, Failures: s.failures, Err: err, Cause: cause}
+	return &Error{Op: s.op.String(), Key: s.key, Attempts: s.attempts, Failures: s.failures, Err: err, Cause: cause}
 }
 
 // refused ends the story with a server's word.
 func (s *attemptLog) refused(endpoint string, e *command.Error) error {
-	return &Error{Op: s.op, Key: s.key, Attempts: s.attempts, Endpoint: endpoint,
+	return &Error{Op: s.op.String(), Key: s.key, Attempts: s.attempts, Endpoint: endpoint,
 		Code: e.Code, Message: e.Message, Err: sentinelFor(e.Code, s.op)}
 }

@@ -115,7 +115,7 @@ func (r *request) countStall(err error) {
 // onMaster sends r to the master, wherever it is, until it is answered, can't be
 // repeated, or the context ends.
 func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
-	s := attemptLog{op: r.op.String(), key: r.key}
+	s := attemptLog{op: r.op, key: r.key}
 	why := ErrNoMaster // should the time run out now
 	for n := 0; ; n++ {
 		if err := c.backOff(ctx, n/2); err != nil { // the first hint is followed at once
@@ -200,7 +200,7 @@ func (c *Client) master(ctx context.Context, s *attemptLog) (*node, error) {
 // onAny sends a read to one node after another, the one that served last first.
 // Nodes that are not fresh enough are asked once each.
 func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
-	s := attemptLog{op: r.op.String(), key: r.key}
+	s := attemptLog{op: r.op, key: r.key}
 	for n := 0; ; n++ {
 		if err := c.backOff(ctx, n); err != nil {
 			return wire.Reply{}, c.failCall(&s, ErrUnavailable, err)
@@ -255,7 +255,7 @@ func (c *Client) localNodes(yield func(*node) bool) {
 
 // onNode sends r to one node and nowhere else.
 func (c *Client) onNode(ctx context.Context, name string, r request) (wire.Reply, error) {
-	s := attemptLog{op: r.op.String()}
+	s := attemptLog{op: r.op}
 	n := c.directory.named(name)
 	if n == nil {
 		return wire.Reply{}, s.fail(ErrUnknownNode, fmt.Errorf("node %q", name))
