@@ -97,8 +97,8 @@ func (a *app) arakoonAction(ctx context.Context, call *arakoonInvocation, out io
 	return run.do(ctx)
 }
 
-// cluster is whom the action talks to: the cluster of the configuration, or the
-// one node that the arguments name by address.
+// cluster returns the nodes that the action talks to: the cluster of the configuration, or the one
+// node that the arguments name by address.
 func (c *arakoonInvocation) cluster() (cfg *ini.Config, node string, err error) {
 	switch c.action {
 	case "--ping", "--drop-master":

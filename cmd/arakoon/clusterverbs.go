@@ -201,7 +201,7 @@ func statusOf(ctx context.Context, cluster string, n *ini.Node, brief bool) node
 	return nodeStatus{page, true, nil}
 }
 
-// roleOf says in a node's own words what its client port says in Arakoon's.
+// roleOf maps the state names of Arakoon's CURRENT_STATE, which the protocol fixes, to roles.
 var roleOf = map[string]string{
 	"Stable_master": core.RoleMaster.String(), "Master_consensus": core.RoleMaster.String(),
 	"Wait_for_promises": core.RoleCandidate.String(), "Slave_steady_state": core.RoleFollower.String(),

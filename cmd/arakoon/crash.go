@@ -7,9 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unblockCrashOutput lets a process that crashes end even if nobody takes what it has to say: the
-// runtime writes that to descriptor 2 itself, and would wait. It returns standard error for
-// everybody else.
+// unblockCrashOutput makes descriptor 2 non-blocking. The runtime writes a crash report there
+// directly, and a full pipe would keep the crashed process alive. It returns a blocking copy of
+// standard error for all other output.
 func unblockCrashOutput(w io.Writer) io.Writer {
 	f, ok := w.(*os.File)
 	if !ok || f.Fd() != 2 {
@@ -19,8 +19,8 @@ func unblockCrashOutput(w io.Writer) io.Writer {
 	if err != nil {
 		return w
 	}
-	// Opened anew, so that it is like this for nobody else who has it. A socket can't be,
-	// and stays as it is.
+	// Reopening keeps O_NONBLOCK from other processes that share the descriptor. A socket can't
+	// be reopened, and stays blocking.
 	if loose, err := unix.Open("/proc/self/fd/2", unix.O_WRONLY|unix.O_APPEND|unix.O_NONBLOCK|unix.O_NOCTTY|unix.O_CLOEXEC, 0); err == nil {
 		_ = unix.Dup3(loose, 2, 0) // it can't fail for descriptors that are open
 		_ = unix.Close(loose)      // 2 has it

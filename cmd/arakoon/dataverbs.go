@@ -230,7 +230,7 @@ Prints the value before. If it was not the expected one the exit code is 4.`,
 	return c
 }
 
-// optional takes a value from args if there is one to be.
+// optional decodes the first argument as a value if present is set, and returns the rest.
 func (a *app) optional(args []string, present bool) (client.Option, []string, error) {
 	if !present {
 		return client.None, args, nil

@@ -12,4 +12,22 @@
 //
 // Data goes to standard output, everything else to standard error. Errors name
 // the cause and the next step; exit.go has the exit codes.
+//
+//	arguments ─► run ─► a verb, or ─┬─► realnet.Start   runs a node
+//	                    runArakoon  ├─► client, remote  a node's client port
+//	                                ├─► adminport       a node's admin port
+//	                                └─► offline         a node's files
+//
+// The files, in reading order:
+//
+//	all verbs        main.go, root.go, exit.go, input.go, output.go, version.go
+//	running a node   server.go, refuse.go, fileadvice.go, logging.go, spool.go, crash.go
+//	keys and values  dataverbs.go, listverbs.go, sequenceverb.go, quoted.go
+//	dumps            dump.go, loadverb.go, target.go
+//	the cluster      clusterverbs.go, order.go, masterverbs.go, localityverbs.go, memberverbs.go
+//	one node         nodeverbs.go, nodestatus.go, remote.go
+//	files, offline   logverb.go, storeverbs.go, proveverb.go
+//	a local cluster  dev.go, tour.go
+//	Arakoon's forms  arakoon_options.go, arakoon_parse.go, arakoon_run.go, arakoon_remote.go,
+//	                 arakoon_store.go
 package main

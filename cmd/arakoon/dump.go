@@ -43,8 +43,8 @@ func (d *dumpWriter) entry(key, value []byte) error {
 	return err
 }
 
-// end is called when everything is there, and only then. missing says what never will be;
-// empty if nothing is.
+// end writes the last line, which marks the dump as whole, so it must not follow an error. missing
+// describes entries that were unreadable; "" if there were none.
 func (d *dumpWriter) end(missing string) error {
 	if missing != "" {
 		missing = "; " + missing
@@ -61,8 +61,8 @@ type dumpReader struct {
 	sawLine bool   // trackLine has been called
 	inside  bool   // between the first and the last line
 	entries int    // since the first line
-	warning string // why this may not be all; empty: it is
-	damaged bool   // what it is from was damaged
+	warning string // why the input may be incomplete; "": no reason so far
+	damaged bool   // the dump was made from a damaged store
 }
 
 // finalWarning says why the input, now read to its end, may be incomplete; "" if it is complete.
@@ -73,7 +73,8 @@ func (d *dumpReader) finalWarning() string {
 	return d.warning
 }
 
-// trackLine takes a line that is none of an entry; false: it is an entry's.
+// trackLine counts a line, and reports whether it begins or ends a dump; any other line is an
+// entry.
 func (d *dumpReader) trackLine(a *app, line string) (bool, error) {
 	d.sawLine = true
 	if form, found := strings.CutPrefix(line, dumpBegin); found && !strings.Contains(line, "\t") {

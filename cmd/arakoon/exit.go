@@ -85,7 +85,7 @@ func nextStep(err error) string {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return "read the key to see whether the update happened before you repeat it"
 	case errors.Is(err, context.Canceled):
-		return "" // whoever interrupted it knows
+		return "" // the user has interrupted it
 	case errors.As(err, &call) && errors.Is(err, client.ErrNoMaster) && !call.Answered():
 		return unreachableAdvice
 	case errors.Is(err, client.ErrNoMaster):

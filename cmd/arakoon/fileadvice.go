@@ -50,7 +50,7 @@ func fileAdvice(err error) string {
 	return ""
 }
 
-// spaceAdvice says what a file system is short of: df shows room where only inodes are missing.
+// spaceAdvice says whether a full file system lacks bytes or inodes; df alone shows only bytes.
 func spaceAdvice(path string) string {
 	var st unix.Statfs_t
 	if unix.Statfs(filepath.Dir(path), &st) == nil && st.Files > 0 && st.Ffree == 0 && st.Bavail > 0 {
@@ -111,7 +111,7 @@ func describeOwner(path string) string {
 	return fmt.Sprintf("%s belongs to %s, and this process runs as %s", path, owner, userName(os.Geteuid()))
 }
 
-// ownerOf is the number of the user to whom a file belongs.
+// ownerOf returns the user id of a file's owner; -1 if it is unknown.
 func ownerOf(info os.FileInfo) int {
 	if s, ok := info.Sys().(*syscall.Stat_t); ok {
 		return int(s.Uid)

@@ -43,8 +43,8 @@ func (i *interruptibleReader) Read(p []byte) (int, error) {
 	}
 }
 
-// confirm lets go on only who means it: with --yes, or by typing the name of what
-// is about to change. warning says what will happen.
+// confirm returns nil if the user has given --yes, or types the name of what is about to change.
+// warning says what will happen.
 func (a *app) confirm(yes bool, name, warning string) error {
 	if yes {
 		return nil

@@ -116,7 +116,7 @@ func (a *app) list(ctx context.Context, span client.Span, l *listFlags) error {
 			print = a.listDump
 		}
 		err := print(entries, l)
-		if err == nil && l.limitReached && l.limit == defaultLimit { // nobody may have asked for it
+		if err == nil && l.limitReached && l.limit == defaultLimit { // the user may not know of the default limit
 			fmt.Fprintf(a.stderr, "these are %d, and there may be more: --limit 0 prints all\n", l.limit)
 		}
 		return err

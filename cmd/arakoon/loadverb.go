@@ -93,7 +93,7 @@ func (a *app) readProgress(f *os.File) func(done int) {
 	return func(done int) { tell(done, int(info.Size())) }
 }
 
-// refuseBinaryInput says what to do with input that has to become a dump or a file first; nil for others.
+// refuseBinaryInput returns an error with advice if the input is compressed or a backup.
 func refuseBinaryInput(in *bufio.Reader) error {
 	begin, _ := in.Peek(8) // an error comes again when it is read
 	for magic, unpack := range map[string]string{"\x1f\x8b": "gunzip", "(\xb5/\xfd": "unzstd", "\xfd7zXZ": "unxz", "BZh91AY&": "bunzip2"} {

@@ -87,7 +87,7 @@ func (l *nodeLog) fatal(msg string, args ...any) {
 	l.Log(context.Background(), ini.LevelFatal, msg, args...)
 }
 
-// reopen lets somebody move the files away.
+// reopen opens the files again, for log rotation.
 func (l *nodeLog) reopen() error {
 	var errs []error
 	for _, f := range l.files {
@@ -110,8 +110,8 @@ type logFile struct {
 	f    atomic.Pointer[os.File] // nil: it could not be opened yet
 }
 
-// openLogFile opens a file, or says what is wrong with its path. A disk that is full or
-// ill is no reason to stay away: lines are lost until it is well again.
+// openLogFile opens a file, or says what is wrong with its path. A full or failing disk doesn't
+// prevent the start: lines are dropped until it recovers.
 func openLogFile(path string) (*logFile, error) {
 	l := &logFile{path: path}
 	err := l.reopen()
@@ -123,8 +123,8 @@ func openLogFile(path string) (*logFile, error) {
 	return l, err
 }
 
-// Write implements io.Writer. What goes to a file that was removed would be read by nobody, and
-// take room that nobody sees.
+// Write implements io.Writer. It reopens a file that was removed, in which lines would be
+// unreadable and still use disk space.
 func (l *logFile) Write(p []byte) (int, error) {
 	f := l.f.Load()
 	if f == nil || removed(f) {
@@ -149,7 +149,7 @@ func removed(f *os.File) bool {
 func (l *logFile) reopen() error {
 	mode := os.O_CREATE | os.O_APPEND | os.O_WRONLY
 	if info, err := os.Stat(l.path); err == nil && info.Mode()&os.ModeNamedPipe != 0 {
-		mode = os.O_RDWR // else it would wait for somebody who reads
+		mode = os.O_RDWR // O_WRONLY would block until the pipe has a reader
 	}
 	f, err := os.OpenFile(l.path, mode, 0o640)
 	if err != nil {

@@ -24,7 +24,7 @@ type app struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	flags          flags
-	flush          func() // writes what waits to out and err; see detach
+	flush          func() // writes what waits for stdout and stderr; see spoolOutputs
 	// verbStarted is set when a verb's own code has begun: errors before that are about
 	// the arguments.
 	verbStarted bool
@@ -90,7 +90,7 @@ func (a *app) explain(err error) {
 	}
 }
 
-// errorText is the text of an error, without those of Go's contexts.
+// errorText returns the text of an error, with plain words in place of Go's context errors.
 func errorText(err error) string {
 	return strings.NewReplacer(context.DeadlineExceeded.Error(), "no answer in time", context.Canceled.Error(), "interrupted").Replace(err.Error())
 }

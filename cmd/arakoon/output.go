@@ -87,13 +87,13 @@ func (a *app) argument(s string) ([]byte, error) {
 	return b, nil
 }
 
-// key is argument for keys.
+// key decodes a key of the command line.
 func (a *app) key(s string) (string, error) {
 	b, err := a.argument(s)
 	return string(b), err
 }
 
-// value is argument for values: "-" is all of standard input, as it comes.
+// value decodes a value of the command line; "-" is all of standard input, undecoded.
 func (a *app) value(s string) ([]byte, error) {
 	if s == "-" {
 		return readValue(a.input())

@@ -63,8 +63,8 @@ func checkDirs(n *ini.Node) error {
 	return nil
 }
 
-// probe writes and syncs a byte in dir, as Arakoon does at its start. A full disk is no
-// reason to stay away: the log has room of its own, and deletes make more.
+// probe writes and syncs a byte in dir, as Arakoon does at its start. A full disk doesn't prevent
+// the start: the log has reserved space, and deletes free more.
 func probe(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil {
@@ -88,8 +88,8 @@ func probe(dir string) error {
 	return errors.Join(werr, f.Sync(), f.Close(), os.Remove(name))
 }
 
-// rootWarning says what becomes of the files that root makes in somebody else's home; ""
-// if this isn't root, or the home is.
+// rootWarning warns if root runs a node in another user's home, since that user could not open the
+// new files later; "" otherwise.
 func rootWarning(n *ini.Node) string {
 	info, err := os.Stat(n.Home)
 	if err != nil || os.Geteuid() != 0 || ownerOf(info) == 0 {
@@ -119,8 +119,8 @@ func fileCode(n *ini.Node, path string) int {
 	return refuseHomeDir
 }
 
-// nodeSharingDir names another node of the configuration that has a directory of n, and may run
-// beside it; "" if none has.
+// nodeSharingDir names another node on this machine that has one of n's directories; "" if there is
+// none.
 func nodeSharingDir(cfg *ini.Config, n *ini.Node) string {
 	own := []string{n.Home, n.TLogDir, n.TLXDir, n.StoreDir()}
 	for i := range cfg.Nodes {
@@ -143,7 +143,7 @@ func localNodeName(cfg *ini.Config) string {
 	return ""
 }
 
-// startError gives the error of a server that did not start its exit code.
+// startError adds exit code and advice to the error of a server that did not start.
 func startError(cfg *ini.Config, n *ini.Node, err error) error {
 	switch {
 	case errors.Is(err, disk.ErrLocked) && nodeSharingDir(cfg, n) != "":

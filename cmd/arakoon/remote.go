@@ -22,7 +22,7 @@ import (
 type remote struct {
 	nc    net.Conn
 	r     *bufio.Reader
-	label string
+	label string // "node NAME", for errors
 	// release stops the watch of the context.
 	release func() bool
 }
@@ -30,10 +30,10 @@ type remote struct {
 // dialTimeout bounds the attempt to reach one address of a node.
 const dialTimeout = 5 * time.Second
 
-// dialRemote connects to the first address of a node that answers, each within patience.
-func dialRemote(ctx context.Context, cluster string, n *ini.Node, patience time.Duration) (*remote, error) {
+// dialRemote connects to the first address of a node that answers, each within timeout.
+func dialRemote(ctx context.Context, cluster string, n *ini.Node, timeout time.Duration) (*remote, error) {
 	var errs []error
-	d := net.Dialer{Timeout: min(dialTimeout, patience)}
+	d := net.Dialer{Timeout: min(dialTimeout, timeout)}
 	for _, ip := range n.IPs {
 		nc, err := d.DialContext(ctx, "tcp", net.JoinHostPort(ip, strconv.Itoa(n.ClientPort)))
 		if err != nil {
@@ -42,7 +42,7 @@ func dialRemote(ctx context.Context, cluster string, n *ini.Node, patience time.
 		}
 		r := &remote{nc: nc, r: bufio.NewReader(nc), label: "node " + n.Name}
 		r.release = context.AfterFunc(ctx, func() { _ = nc.Close() }) // ends reads and writes
-		if err := r.greet(cluster, patience); err != nil {
+		if err := r.greet(cluster, timeout); err != nil {
 			r.close()
 			errs = append(errs, err)
 			continue
@@ -52,10 +52,10 @@ func dialRemote(ctx context.Context, cluster string, n *ini.Node, patience time.
 	return nil, fmt.Errorf("node %s: %w", n.Name, errors.Join(errs...))
 }
 
-// greet asks for what any node answers at once. So one that hangs, and one that is of
-// another cluster, are told before the work begins, which may take long.
-func (r *remote) greet(cluster string, patience time.Duration) error {
-	if err := r.nc.SetDeadline(time.Now().Add(patience)); err != nil {
+// greet sends WHO_MASTER, which any node answers at once. So a node that hangs or belongs to
+// another cluster is noticed before the real command, which has no time-out.
+func (r *remote) greet(cluster string, timeout time.Duration) error {
+	if err := r.nc.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
 	if _, err := r.nc.Write(wire.AppendCommand(wire.AppendPrologue(nil, cluster), wire.OpWhoMaster)); err != nil {
@@ -91,7 +91,7 @@ func (r *remote) ask(ctx context.Context, op wire.Op, request []byte) (wire.Repl
 	return reply, nil
 }
 
-// connectionError names the node and, if that is why, the end of the context.
+// connectionError explains a failed read or write, and names the node.
 func (r *remote) connectionError(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
@@ -104,7 +104,7 @@ func (r *remote) connectionError(ctx context.Context, err error) error {
 
 func (r *remote) refused(e *command.Error) error { return fmt.Errorf("%s: %w", r.label, e) }
 
-// do is ask for commands whose answer says no more than done.
+// do sends a command whose answer has no result.
 func (r *remote) do(ctx context.Context, op wire.Op, request []byte) error {
 	_, err := r.ask(ctx, op, request)
 	return err

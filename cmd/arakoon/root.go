@@ -96,8 +96,8 @@ arakoon -help lists them.`,
 	return root
 }
 
-// requireSubverbs gives verbs that have others below them an error of their own: cobra
-// would print their help and call it done.
+// requireSubverbs makes a parent verb fail without a known subverb. Cobra would print help and exit
+// with 0.
 func requireSubverbs(c *cobra.Command) {
 	for _, sub := range c.Commands() {
 		requireSubverbs(sub)
@@ -124,8 +124,8 @@ func requireSubverbs(c *cobra.Command) {
 	}
 }
 
-// trackVerbStart sets ran when the code of any verb below c begins: by then cobra has
-// checked arguments and flags.
+// trackVerbStart makes every verb below c set verbStarted when its own code begins: by then cobra
+// has checked arguments and flags.
 func (a *app) trackVerbStart(c *cobra.Command) {
 	for _, sub := range c.Commands() {
 		a.trackVerbStart(sub)

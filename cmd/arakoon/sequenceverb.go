@@ -96,8 +96,8 @@ func (a *app) parseSequence(name string, r io.Reader) (*client.Sequence, error) 
 	return s, nil
 }
 
-// steps has, per step, how many arguments it takes; -n: at least n.
-var steps = map[string]struct{ least, most int }{
+// steps gives the smallest and the largest number of arguments of each step.
+var steps = map[string]struct{ minArgs, maxArgs int }{
 	"set": {2, 2}, "replace": {2, 2}, "delete": {1, 1}, "remove": {1, 1}, "delete-prefix": {1, 1},
 	"assert": {2, 2}, "assert-absent": {1, 1}, "assert-exists": {1, 1}, "assert-range": {1, 1 << 20},
 	"test-and-set": {3, 3}, "user-function": {1, 2},
@@ -110,7 +110,7 @@ func (a *app) step(s *client.Sequence, words []string) error {
 	switch {
 	case !known:
 		return fmt.Errorf("unknown step %q", name)
-	case len(args) < arity.least || len(args) > arity.most:
+	case len(args) < arity.minArgs || len(args) > arity.maxArgs:
 		return fmt.Errorf("%s: %d arguments", name, len(args))
 	}
 	b := make([][]byte, len(args))

@@ -14,13 +14,12 @@ import (
 // spoolBytes bounds what waits in a spool.
 const spoolBytes = 1 << 20
 
-// spoolFlushTimeout is how long the end of a node waits for outputs that take nothing.
+// spoolFlushTimeout is how long a stopping node waits for blocked outputs.
 const spoolFlushTimeout = time.Second
 
-// spool is an output of a node, written on a goroutine of its own: whoever writes to a
-// pipe that nobody reads, a terminal that somebody has stopped or a disk that hangs is
-// made to wait, and a node must not be. Text that doesn't fit in is lost, and so is what
-// the output refuses; a line in its place says so.
+// spool is an output of a node that is written on a goroutine of its own, so that a full pipe, a
+// stopped terminal or a hanging disk can't block the node. Text that doesn't fit, or that the
+// output refuses, is dropped; a line in its place says so.
 type spool struct {
 	to io.Writer
 
@@ -110,8 +109,8 @@ func endSpools(spools ...*spool) {
 	}
 }
 
-// spoolOutputs makes the outputs those of a node: nothing that becomes of them ends it or makes
-// it wait. flush writes what is left.
+// spoolOutputs puts spools before standard output and error, so that neither can block or kill the
+// process. flush writes what is left.
 func (a *app) spoolOutputs() (flush func()) {
 	// A closed pipe would end the process, and a terminal may stop one in the background
 	// that writes to it.

@@ -52,7 +52,8 @@ func (a *app) isOutput(info os.FileInfo) bool {
 	return err == nil && os.SameFile(info, out)
 }
 
-// openWaiting opens a file that exists. A named pipe waits there for somebody who reads.
+// openWaiting opens an existing file for writing. A named pipe blocks until it has a reader or ctx
+// ends.
 func openWaiting(ctx context.Context, path string) (*os.File, error) {
 	type opened struct {
 		f   *os.File

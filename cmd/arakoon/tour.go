@@ -160,9 +160,8 @@ func (t *tour) writeAndRead(ctx context.Context, phase string) error {
 	return nil
 }
 
-// set writes a key, again if the outcome is unknown: writing the same twice is
-// harmless here. A node that has ended by itself ends the tour: without it, nobody could
-// lead once the master is killed, and that would be all one heard of it.
+// set writes a key, and retries if the outcome is unknown, which is harmless here. It fails at once
+// if a node has crashed: otherwise the tour would only report a missing master after the kill.
 func (t *tour) set(ctx context.Context, key string, value []byte) error {
 	for {
 		if err := t.c.Failed(); err != nil {

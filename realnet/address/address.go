@@ -122,10 +122,10 @@ func (a Address) withPort(port int) (all []string) {
 	return all
 }
 
-// Wildcard reports whether an IP stands for all of a machine's: nobody else can dial that.
+// Wildcard reports whether ip is 0.0.0.0 or ::, which other machines can't dial.
 func Wildcard(ip string) bool { return net.ParseIP(ip).IsUnspecified() }
 
-// SeenFrom returns the address of a node whose connection comes from remote: that takes the place of a wildcard.
+// SeenFrom replaces the IPs by the host of remote if one of them is a wildcard.
 func (a Address) SeenFrom(remote net.Addr) Address {
 	if host, _, err := net.SplitHostPort(remote.String()); err == nil && slices.ContainsFunc(a.IPs, Wildcard) {
 		a.IPs = []string{host}

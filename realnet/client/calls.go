@@ -49,6 +49,8 @@ func (o readOption) consistency() wire.Consistency { return wire.Consistency(o) 
 func Local() ReadOption { return readOption{Strictness: wire.NoGuarantees} }
 
 // AtLeast lets any node answer that has applied the log up to s.
+//
+//tidy:allow words because Arakoon's protocol calls it so
 func AtLeast(s Stamp) ReadOption {
 	return readOption{Strictness: wire.AtLeast, Stamp: int64(s)}
 }
@@ -257,7 +259,7 @@ func (c *Client) sendCommand(ctx context.Context, node string, op wire.Op) (wire
 
 // The calls below go to one node, or to the master if node is "".
 
-// AskMaster returns whom node believes to be the master; "" if nobody.
+// AskMaster returns the name of the master as node knows it; "" if it knows none.
 func (c *Client) AskMaster(ctx context.Context, node string) (string, error) {
 	r, err := c.sendCommand(ctx, node, wire.OpWhoMaster)
 	return string(r.Option.Bytes), err
@@ -314,10 +316,10 @@ func (c *Client) FlushStore(ctx context.Context, node string) error {
 	return err
 }
 
-// DropMaster makes the node give up being master and not stand for a while. On a
+// DropMaster makes the node give up being master and not campaign for a while. On a
 // node that isn't master it does nothing.
 func (c *Client) DropMaster(ctx context.Context, node string) error {
-	if node == "" { // settle on one, lest a repetition hits its successor
+	if node == "" { // fix the node now, or a retry could drop the next master too
 		m, err := c.WhoMaster(ctx)
 		if err != nil {
 			return err

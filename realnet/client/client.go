@@ -23,8 +23,8 @@ type Config struct {
 
 	// TLS, if set, is used on every connection.
 	TLS *tls.Config
-	// DialTimeout bounds one attempt to connect to one address, and one question
-	// who the master is. 0: 1 s.
+	// DialTimeout bounds one attempt to connect to one address, and one WHO_MASTER
+	// request. 0: 1 s.
 	DialTimeout time.Duration
 	// StallTimeout is how long a node may leave a request without any byte of an
 	// answer before a read is sent elsewhere, and new updates look for the master
@@ -66,7 +66,7 @@ type Client struct {
 	directory directory
 	finder    finder
 
-	// localReadNode is the node that reads go to which need no master.
+	// localReadNode is asked first for reads that need no master.
 	localReadNode atomic.Pointer[node]
 
 	ctx   context.Context // ends with Close

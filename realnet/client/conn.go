@@ -41,7 +41,7 @@ const (
 	writeChunk   = 256 << 10
 )
 
-// unackedTimeout is how long the other machine may leave what was sent unconfirmed.
+// unackedTimeout is how long TCP may wait for the acknowledgement of sent bytes.
 const unackedTimeout = 30 * time.Second
 
 // call is one request on its way.
@@ -52,9 +52,9 @@ type call struct {
 
 	reply wire.Reply
 	err   error // no answer came
-	// sent: it left, so an update without an answer may have been executed.
+	// sent is set when the request is written: an update without an answer may have been executed.
 	sent      bool
-	abandoned bool // nobody waits for it; conn.mu
+	abandoned bool // the caller no longer waits; guarded by conn.mu
 }
 
 // conn is a connection on which requests are pipelined: a node answers those of
@@ -63,26 +63,26 @@ type conn struct {
 	nc           net.Conn
 	endpoint     string // node and address, for errors
 	stall        stallRule
-	stallTimeout time.Duration // the stall time-out
-	// onStall is called when the node has been silent for that long; nil: nobody wants to know.
+	stallTimeout time.Duration // how long the node may be silent while a request waits
+	// onStall is called when the node has been silent for that long; it may be nil.
 	onStall func()
 	pending atomic.Int32 // requests without an answer
 
 	mu          sync.Mutex
 	queue       []*call // not written yet
 	sent        []*call // written, in order
-	waiting     int     // of sent, those whose caller still waits
+	waiting     int     // how many calls in sent are not abandoned
 	answered    bool    // the node has answered something
-	err         error   // set: takes no more requests
-	writeFailed bool    // can't be written to
+	err         error   // once set, the connection accepts no more requests
+	writeFailed bool    // the writer has stopped; the reader ends the connection
 	ended       bool
 	wake        chan struct{} // capacity 1: there is something in queue
 	done        chan struct{} // closed when the connection has ended
 }
 
-// newConn makes a connection of nc; the caller runs read and write.
-func newConn(nc net.Conn, at string, stall stallRule, quiet time.Duration) *conn {
-	return &conn{nc: nc, endpoint: at, stall: stall, stallTimeout: quiet,
+// newConn wraps nc. The caller starts readLoop and writeLoop.
+func newConn(nc net.Conn, endpoint string, stall stallRule, stallTimeout time.Duration) *conn {
+	return &conn{nc: nc, endpoint: endpoint, stall: stall, stallTimeout: stallTimeout,
 		wake: make(chan struct{}, 1), done: make(chan struct{})}
 }
 
@@ -123,7 +123,7 @@ func (c *conn) usable() bool {
 	return c.err == nil
 }
 
-// abandon gives up waiting and reports whether the request has left.
+// abandon stops waiting for k and reports whether k may have been sent.
 func (c *conn) abandon(k *call) bool {
 	c.mu.Lock()
 	if i := slices.Index(c.queue, k); i >= 0 {
@@ -132,7 +132,7 @@ func (c *conn) abandon(k *call) bool {
 		c.mu.Unlock()
 		return false
 	}
-	if slices.Contains(c.sent, k) { // else its answer is there, and has counted it out
+	if slices.Contains(c.sent, k) { // otherwise deliver or end has finished it
 		k.abandoned = true
 		c.waiting--
 	}
@@ -149,10 +149,11 @@ func (c *conn) abandon(k *call) bool {
 	}
 }
 
-// drained reports whether nobody needs the connection any more. The caller holds mu.
+// drained reports whether the connection accepts no more requests and no caller waits on it. The
+// caller holds mu.
 func (c *conn) drained() bool { return c.err != nil && c.waiting <= 0 && len(c.queue) == 0 }
 
-// writeLoop writes what is queued, with first before it, until the connection ends.
+// writeLoop writes the prologue (first) and then the queued requests, until the connection ends.
 func (c *conn) writeLoop(first []byte) {
 	buf := first
 	for {
@@ -172,7 +173,7 @@ func (c *conn) writeLoop(first []byte) {
 	}
 }
 
-// send writes b piece by piece: a node may take long for all of it.
+// send writes b in chunks with a deadline each, so that a slow link doesn't time out.
 func (c *conn) send(b []byte) error {
 	for piece := range slices.Chunk(b, writeChunk) {
 		_ = c.nc.SetWriteDeadline(time.Now().Add(writeTimeout)) // an error shows at the write
@@ -227,8 +228,8 @@ func (c *conn) setReadTimeout(d time.Duration) {
 	_ = c.nc.SetReadDeadline(at) // an error shows at the read
 }
 
-// Read makes the conn the reader of its own buffer: while a request waits, the
-// node may be silent for the stall time-out, counted from its last bytes.
+// Read implements io.Reader for the buffer of readLoop. It renews the deadline, so the stall
+// time-out counts from the node's last bytes.
 func (c *conn) Read(p []byte) (int, error) {
 	c.mu.Lock()
 	if c.writeFailed || len(c.sent) > 0 && c.err == nil {
@@ -240,7 +241,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	return c.nc.Read(p)
 }
 
-// readLoop takes answers until the connection ends.
+// readLoop delivers each answer to the oldest sent call, until the connection ends.
 func (c *conn) readLoop() {
 	r := bufio.NewReaderSize(c, 32<<10)
 	for {
@@ -274,7 +275,8 @@ func (c *conn) readLoop() {
 	}
 }
 
-// closeError: a node says nothing at all to clients of another cluster.
+// closeError explains why the node closed the connection. A close before the first answer may mean
+// a wrong cluster id, to which a node sends no reply.
 func (c *conn) closeError() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -284,8 +286,8 @@ func (c *conn) closeError() error {
 	return errClosedUnanswered
 }
 
-// retire lets a silent connection keep its requests but get no more; false if
-// its rule is to break.
+// retire stops new requests on a stalled connection. It reports whether the connection stays open
+// for the answers to updates that were sent.
 func (c *conn) retire() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -296,8 +298,8 @@ func (c *conn) retire() bool {
 	return !c.drained()
 }
 
-// drain takes no more requests, and ends the connection with its last answer. One with reads
-// under way is left for the next time: it would no longer notice a node that is silent.
+// drain stops new requests, and ends the connection after its last answer. A connection with
+// pending reads is left to the next drain: retired, it would have no stall time-out.
 func (c *conn) drain() {
 	c.mu.Lock()
 	if c.err == nil && (c.stall == stallRetires || c.pending.Load() == 0) {

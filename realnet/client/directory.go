@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// directory has the nodes: those of Config.Nodes for good, and the cluster's other members for
-// as long as they are members.
+// directory holds the known nodes: those of Config.Nodes always, and the cluster's other members
+// for as long as they are members.
 type directory struct {
 	client  *Client
 	polling sync.Once
@@ -20,11 +20,11 @@ type directory struct {
 	mu      sync.Mutex
 	nodes   []*node
 	members *Membership // the newest that was heard; nil: none
-	former  []*node     // forgotten, with connections that have not ended yet
+	former  []*node     // removed members whose connections are still draining
 }
 
-// oldServerPause is how long a node isn't asked for the members again that doesn't know the
-// question: it closes the connection each time.
+// oldServerPause is how long a node without the members hook is not asked again. Such a node closes
+// the connection each time.
 const oldServerPause = time.Minute
 
 // named returns the node of that name, or nil.
@@ -34,7 +34,7 @@ func (d *directory) named(name string) *node {
 	return d.find(name)
 }
 
-// find is named with mu held.
+// find returns the node of that name, or nil. The caller holds mu.
 func (d *directory) find(name string) *node {
 	if i := slices.IndexFunc(d.nodes, func(n *node) bool { return n.name == name }); i >= 0 {
 		return d.nodes[i]
@@ -53,8 +53,8 @@ func (d *directory) candidates() (all []*node, outside map[*node]bool) {
 	return slices.Clone(d.nodes), outside
 }
 
-// readers returns the nodes for a read that needs no master: the configured ones, which the
-// caller chose; then other voters with data; last those that have left, and may learn no more.
+// readers returns the nodes for a read that needs no master: first the configured ones, then other
+// voters with data, last removed members, whose state may no longer advance.
 func (d *directory) readers() []*node {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -76,8 +76,9 @@ func shuffled(nodes []*node) []*node {
 	return nodes
 }
 
-// accepts reports whether m replaces what is known. A node that slept would bring back machines
-// that are gone; that the cluster was founded anew only its master can say. The caller holds mu.
+// accepts reports whether m may replace the known membership. An older one, from a node that lags,
+// would bring removed machines back. One of another cluster incarnation is accepted from a serving
+// master only. The caller holds mu.
 func (d *directory) accepts(m *Membership) bool {
 	switch {
 	case len(m.Members) == 0:
@@ -91,7 +92,7 @@ func (d *directory) accepts(m *Membership) bool {
 	}
 }
 
-// apply makes the nodes follow a membership.
+// apply adds and drops nodes to match m, unless m is stale.
 func (d *directory) apply(m *Membership) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -119,8 +120,9 @@ func (d *directory) addMember(m *Member) {
 	n.learnAddresses(addresses)
 }
 
-// dropFormerMembers sees to the members that m no longer has. Their connections end when the answers are
-// there: to close them would make outcomes unknown. The caller holds mu.
+// dropFormerMembers marks the members that m lacks as removed, and forgets those that are not
+// configured. Their connections are drained: closing them would leave the outcome of sent updates
+// unknown. The caller holds mu.
 func (d *directory) dropFormerMembers(m *Membership) {
 	d.former = slices.DeleteFunc(d.former, func(n *node) bool { return n.drain() == 0 })
 	d.nodes = slices.DeleteFunc(d.nodes, func(n *node) bool {
@@ -136,7 +138,8 @@ func (d *directory) dropFormerMembers(m *Membership) {
 	})
 }
 
-// fetchMembers asks a node for the members; nil if it doesn't tell.
+// fetchMembers asks a node for the membership and applies it. m is nil if the node gave none;
+// reached is false if the node was asked and did not answer.
 func (d *directory) fetchMembers(ctx context.Context, n *node) (m *Membership, reached bool) {
 	if until := n.skipMembersUntil.Load(); d.client.cfg.FixedNodes || until != nil && time.Now().Before(*until) {
 		return nil, true
@@ -155,13 +158,14 @@ func (d *directory) fetchMembers(ctx context.Context, n *node) (m *Membership, r
 	}
 	d.apply(m)
 	if m.Source != n.name {
-		n.nextAddress() // another node has got this one
+		n.nextAddress() // another node listens at this address now
 	}
 	return m, true
 }
 
-// startPolling asks for the members from now on, first of a node that has answered. Else a Client that
-// is idle, or reads locally, would know no living node once all were replaced.
+// startPolling starts the goroutine that refreshes the membership, once; it asks n first. Without
+// it a Client that is idle, or reads locally, would know no live node once all machines were
+// replaced.
 func (d *directory) startPolling(n *node) {
 	c := d.client
 	if c.cfg.FixedNodes {
@@ -183,7 +187,8 @@ func (d *directory) startPolling(n *node) {
 	})
 }
 
-// refresh learns from n, and from the master if n isn't that. It returns which to ask next time.
+// refresh fetches the membership from n, and from the master if n isn't the master. It returns the
+// node to ask next time.
 func (d *directory) refresh(n *node) *node {
 	c := d.client
 	m, reached := d.fetchMembers(c.ctx, n)

@@ -42,7 +42,24 @@
 //
 // # Reading the code
 //
-// client.go (New, Close), calls.go (one method per command), sequence.go, scan.go
-// are the interface; retry.go decides what is repeated; master.go finds the
-// master, directory.go the members; pool.go and conn.go hold the connections; errors.go the errors.
+// The way of an update:
+//
+//	Set ─► onMaster ─► pool.get ─► conn.do ─► queue ─► writeLoop ─► node
+//	        │    ▲                    ▲                              │
+//	        ▼    │ master             └─── deliver ◄── readLoop ◄────┘
+//	        finder ◄── nodes ── directory
+//
+// The files, in reading order:
+//
+//	client.go             Config, New, Close
+//	calls.go              one method per command
+//	sequence.go, scan.go  atomic sequences; iteration by pages
+//	retry.go              where a request goes, and when it is retried
+//	master.go             finding the master
+//	members.go            the membership as a node reports it
+//	directory.go          the known nodes, which follow the membership
+//	pool.go               the connections to one node
+//	conn.go               one pipelined connection
+//	usertimeout_*.go      its TCP time-out
+//	errors.go             the errors
 package client

@@ -46,21 +46,21 @@ type Error struct {
 	Op       string       // the command, as Arakoon names it
 	Key      string       // what it was about, if one key
 	Code     command.Code // the server's code; CodeOK if no server answered
-	Message  string       // the server's words
-	Endpoint string       // node and address that gave the last word
+	Message  string       // the server's message
+	Endpoint string       // node and address that Code and Message came from
 	Attempts int          // requests sent
 	Failures []Failure    // the last failure of each endpoint that had one
 	Err      error        // one of the package's errors
 	Cause    error        // what ended it: the context's error, a broken connection; may be nil
 }
 
-// Failure is what an endpoint did last.
+// Failure is the last error of one endpoint.
 type Failure struct {
 	Endpoint string
 	Err      error
 }
 
-// Error tells the whole story in one line.
+// Error gives command, key, cause, attempts and each endpoint's last failure in one line.
 func (e *Error) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "arakoon: %s", e.Op)
@@ -132,7 +132,7 @@ func sentinelFor(code command.Code, op wire.Op) error {
 		return ErrNotFound
 	case command.CodeAssertionFailed:
 		return ErrAssertionFailed
-	case command.CodeNoLongerMaster, command.CodeGoingDown: // of a read they are repeated
+	case command.CodeNoLongerMaster, command.CodeGoingDown: // only updates get here: reads are retried
 		return ErrOutcomeUnknown
 	case command.CodeInconsistentRead:
 		return ErrStale
@@ -148,7 +148,7 @@ func sentinelFor(code command.Code, op wire.Op) error {
 	}
 }
 
-// attemptLog is what happened to a call so far.
+// attemptLog collects the attempts of one call, for the *Error that ends it.
 type attemptLog struct {
 	op       wire.Op
 	key      string
@@ -166,12 +166,12 @@ func (s *attemptLog) recordFailure(endpoint string, err error) {
 	s.failures[i] = Failure{endpoint, err}
 }
 
-// fail ends the story without a server's word.
+// fail returns the error of a call that no server's answer has ended.
 func (s *attemptLog) fail(err, cause error) error {
 	return &Error{Op: s.op.String(), Key: s.key, Attempts: s.attempts, Failures: s.failures, Err: err, Cause: cause}
 }
 
-// refused ends the story with a server's word.
+// refused returns the error of a call that a server has refused.
 func (s *attemptLog) refused(endpoint string, e *command.Error) error {
 	return &Error{Op: s.op.String(), Key: s.key, Attempts: s.attempts, Endpoint: endpoint,
 		Code: e.Code, Message: e.Message, Err: sentinelFor(e.Code, s.op)}

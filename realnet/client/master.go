@@ -9,25 +9,24 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// finder finds the master by asking all nodes at once who it is. It believes a
-// node that names itself, as Arakoon's own clients do; a node that names another
-// one is only a hint, for the other one is asked as well.
+// finder finds the master by sending WHO_MASTER to all nodes at once. Like Arakoon's own clients,
+// it believes only a node that names itself.
 type finder struct {
 	client *Client
 
 	mu              sync.Mutex
 	master          *node  // as far as known
 	round           *round // under way
-	lastRoundFailed bool   // the last round found none
+	lastRoundFailed bool   // the last round found no master
 }
 
-// round is one question to all nodes, for everybody who waits for its end.
+// round is one WHO_MASTER to all nodes, shared by all calls that need a master meanwhile.
 type round struct {
 	done     chan struct{} // closed when the fields below are set
 	master   *node
 	failures []Failure
 
-	afterFailure bool // the one before found none
+	afterFailure bool // the previous round found no master, so this one asks for the members too
 	claims       chan claim
 	asked        map[*node]bool // true until it has answered or failed
 	answered     []*node
@@ -40,7 +39,7 @@ func (f *finder) known() *node {
 	return f.master
 }
 
-// forget drops what is known, if it is still n.
+// forget drops the known master if it still is n.
 func (f *finder) forget(n *node) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -77,7 +76,7 @@ func (f *finder) ask(ctx context.Context) (*round, error) {
 	}
 }
 
-// claim is what a node answered.
+// claim is one node's answer to WHO_MASTER.
 type claim struct {
 	node     *node
 	endpoint string
@@ -101,9 +100,9 @@ func (f *finder) run(r *round) {
 	close(r.done)
 }
 
-// askNew asks the nodes that r hasn't asked, and reports whether an answer is worth waiting for.
-// That of a node that is no member isn't, once a member has answered: a machine that was
-// replaced and switched off would add a time-out to every change of master.
+// askNew asks the nodes that r hasn't asked, and reports whether an outstanding answer is worth
+// waiting for. Once a member has answered, the round doesn't wait for non-members: a machine that
+// was replaced and switched off would add a time-out to every change of master.
 func (f *finder) askNew(ctx context.Context, r *round) (wait bool) {
 	nodes, outside := f.client.directory.candidates()
 	for _, n := range nodes {
@@ -147,8 +146,8 @@ func (r *round) record(c claim) {
 	}
 }
 
-// whoMaster asks one node, on a connection that carries nothing else: no answer in time
-// breaks it, and behind a read that takes long there would be none.
+// whoMaster asks one node, on an exclusive connection. On a shared one the question could time out
+// behind a slow read, and closing the connection would fail that read.
 func (n *node) whoMaster(ctx context.Context) claim {
 	answer := claim{node: n, endpoint: n.name}
 	c, err := n.getIdle(ctx)
@@ -176,7 +175,7 @@ func (n *node) whoMaster(ctx context.Context) claim {
 
 var errNoMasterKnown = errors.New("knows no master")
 
-// otherMasterError is what a node says that names another one as the master.
+// otherMasterError is the answer of a node that names another node as the master.
 type otherMasterError string
 
 func (e otherMasterError) Error() string { return "says that the master is " + string(e) }

@@ -14,15 +14,15 @@ import (
 // Membership is what one node knows of the members of its cluster.
 type Membership struct {
 	Source  string `json:"source"`              // the node that says so
-	Master  string `json:"master"`              // as far as it knows
-	Serving bool   `json:"serving"`             // it is the master, and these voters have chosen something
+	Master  string `json:"master"`              // the master as Source knows it
+	Serving bool   `json:"serving"`             // Source is the master, and these voters have chosen a value
 	Cluster string `json:"cluster_incarnation"` // "": it belongs to no cluster yet
 	Rule    string `json:"quorum_rule"`
 
 	At       uint64   `json:"at"`       // instance of the last entry about members; 0: they are the founders
 	Epoch    uint64   `json:"epoch"`    // first instance that these voters decide
 	Voters   int      `json:"voters"`   // how many there are
-	Needed   int      `json:"needed"`   // for a majority
+	Needed   int      `json:"needed"`   // how many votes make a majority
 	Changing bool     `json:"changing"` // a change of voters is under way
 	Members  []Member `json:"members"`  // voters, then learners
 

@@ -16,10 +16,10 @@ import (
 // growThreshold is how many requests on each connection make a pool open another one.
 const growThreshold = 24
 
-// maxStallDoublings is how often the patience with a slow read doubles.
+// maxStallDoublings bounds how often the stall time-out of a slow read doubles.
 const maxStallDoublings = 10
 
-// maxIdle is how many connections for calls that travel alone are kept.
+// maxIdle is how many idle connections per node are kept for exclusive requests.
 const maxIdle = 4
 
 // node is one node of the cluster, with the connections to it. Reads and updates
@@ -31,14 +31,14 @@ type node struct {
 	reads      pool
 	updates    pool
 
-	removed          atomic.Bool               // it was a member, and is none
-	skipMembersUntil atomic.Pointer[time.Time] // it isn't asked for the members before
+	removed          atomic.Bool               // the node was a member and no longer is
+	skipMembersUntil atomic.Pointer[time.Time] // the node lacks the members hook, and isn't asked again before this time
 
 	mu              sync.Mutex
 	addresses       []string // the configured ones, then the cluster's; replaced, never changed
-	lastGoodAddress string   // the one that worked last
-	idle            []*conn  // for calls that travel alone
-	conns           []*conn  // every one that has not ended
+	lastGoodAddress string   // tried first at the next connect
+	idle            []*conn  // kept for exclusive requests; at most maxIdle
+	conns           []*conn  // every open connection, pooled or exclusive
 }
 
 func newNode(c *Client, name string, configured []string) *node {
@@ -81,14 +81,14 @@ type pool struct {
 	dial  *dialing // under way
 }
 
-// dialing is one attempt to connect, for everybody who waits for it.
+// dialing is one attempt to connect, shared by all calls that wait for a connection.
 type dialing struct {
 	done chan struct{}
 	err  error
 }
 
-// get returns the connection with the least load, opening one if there is none,
-// or another one in the background if all are crowded.
+// get returns the connection with the fewest pending requests. It opens one if there is none, and
+// another in the background if all have reached growThreshold.
 func (p *pool) get(ctx context.Context) (*conn, error) {
 	for {
 		best, dial := p.pick()
@@ -155,8 +155,8 @@ func (n *node) sendExclusive(ctx context.Context, op wire.Op, frame []byte) (wir
 	return reply, sent, err
 }
 
-// resendSlowRead sends a read that took the node too long before. Its connection is its own
-// and may be silent for longer, twice as long each time.
+// resendSlowRead retries a read that has stalled, on a connection of its own whose stall time-out
+// doubles with each stall.
 func (n *node) resendSlowRead(ctx context.Context, r *request) (wire.Reply, string, error) {
 	c, err := n.connect(ctx, stallBreaks, n.client.cfg.StallTimeout<<min(r.stalls, maxStallDoublings))
 	if err != nil {
@@ -181,8 +181,7 @@ func (n *node) getIdle(ctx context.Context) (*conn, error) {
 	return n.connect(ctx, stallRetires, n.client.cfg.StallTimeout)
 }
 
-// putIdle keeps a connection for the next call that travels alone, unless this one
-// ended with an error.
+// putIdle keeps a connection for the next exclusive request, unless its last request failed.
 func (n *node) putIdle(c *conn, err error) {
 	n.mu.Lock()
 	keep := err == nil && c.usable() && len(n.idle) < maxIdle
@@ -196,23 +195,23 @@ func (n *node) putIdle(c *conn, err error) {
 }
 
 // connect tries the node's addresses in turn, the last good one first.
-func (n *node) connect(ctx context.Context, stall stallRule, quiet time.Duration) (*conn, error) {
+func (n *node) connect(ctx context.Context, stall stallRule, stallTimeout time.Duration) (*conn, error) {
 	n.mu.Lock()
 	addresses, good := n.addresses, max(slices.Index(n.addresses, n.lastGoodAddress), 0)
 	n.mu.Unlock()
 	var last error
 	for i := range addresses {
-		at := addresses[(good+i)%len(addresses)]
-		nc, err := n.dialOne(ctx, at)
+		address := addresses[(good+i)%len(addresses)]
+		nc, err := n.dialOne(ctx, address)
 		if err != nil {
 			last = err
 			continue
 		}
-		c := newConn(nc, n.name+" ("+at+")", stall, quiet)
+		c := newConn(nc, n.name+" ("+address+")", stall, stallTimeout)
 		if stall == stallRetires {
 			c.onStall = func() { n.client.finder.forget(n) } // others may have a new master
 		}
-		if err := n.startLoops(c, at); err != nil {
+		if err := n.startLoops(c, address); err != nil {
 			c.end(err)
 			return nil, err
 		}
@@ -221,8 +220,8 @@ func (n *node) connect(ctx context.Context, stall stallRule, quiet time.Duration
 	return nil, last
 }
 
-// startLoops runs a connection until it ends.
-func (n *node) startLoops(c *conn, at string) error {
+// startLoops registers a connection and starts its writer and its reader.
+func (n *node) startLoops(c *conn, address string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	first := wire.AppendPrologue(nil, n.client.cfg.Cluster)
@@ -233,7 +232,7 @@ func (n *node) startLoops(c *conn, at string) error {
 	if !n.client.spawn(func() { c.readLoop(); release(); n.forget(c) }) {
 		return ErrClosed
 	}
-	n.lastGoodAddress = at
+	n.lastGoodAddress = address
 	n.conns = append(n.conns, c)
 	return nil
 }

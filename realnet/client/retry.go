@@ -11,8 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// The pauses between attempts: none, then doubling from the least to the most,
-// each with a jitter of half of it.
+// The pause between attempts doubles from minBackoff to maxBackoff, with a jitter of ±50 %.
 const (
 	minBackoff = 20 * time.Millisecond
 	maxBackoff = time.Second
@@ -42,13 +41,13 @@ type request struct {
 	op        wire.Op
 	key       string
 	frame     []byte
-	update    bool
-	exclusive bool // its failure closes the connection: nothing else may travel with it
-	stalls    int  // of a read: how often a node was silent for the stall time-out
+	update    bool // it changes the state, so it is retried only if it certainly was not executed
+	exclusive bool // it needs a connection to itself: it may take long, or its failure closes the connection
+	stalls    int  // how many attempts of this read ran into the stall time-out
 }
 
-// timeout is how long a node may take for r; 0: as long as the context allows. What is
-// large takes a slow link a while, and an order like a checkpoint the node.
+// timeout returns how long a node may take to answer r; 0: as long as the context allows. A large
+// update gets time to cross a slow link, an exclusive command time for work such as a checkpoint.
 func (r *request) timeout(answer time.Duration) time.Duration {
 	switch {
 	case r.update:
@@ -56,41 +55,41 @@ func (r *request) timeout(answer time.Duration) time.Duration {
 	case r.exclusive:
 		return 20 * answer
 	default:
-		return 0 // a read goes elsewhere
+		return 0 // the stall time-out sends a read to another node
 	}
 }
 
 // minBytesPerSecond is how many bytes a second a link carries at least.
 const minBytesPerSecond = 128 << 10
 
-// errSilent: the node may be frozen, or its machine gone.
+// errSilent says that a request timed out: the node may hang, or its machine may be down.
 var errSilent = errors.New("the node doesn't answer")
 
-// send sends r to a node and waits for the answer, but not for ever: nobody may tell this
-// end that the other one is gone.
-func (r *request) send(ctx context.Context, n *node) (reply wire.Reply, at string, sent bool, err error) {
-	patience := r.timeout(n.client.cfg.AnswerTimeout)
-	if patience == 0 {
+// send sends r to a node and waits for the answer, for r.timeout at most: a machine that has lost
+// power never closes its connections. If sent is true, r may have been executed.
+func (r *request) send(ctx context.Context, n *node) (reply wire.Reply, endpoint string, sent bool, err error) {
+	timeout := r.timeout(n.client.cfg.AnswerTimeout)
+	if timeout == 0 {
 		return r.sendOn(ctx, n)
 	}
-	limited, cancel := context.WithTimeout(ctx, patience)
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	reply, at, sent, err = r.sendOn(limited, n)
+	reply, endpoint, sent, err = r.sendOn(limited, n)
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		err = fmt.Errorf("%w for %v", errSilent, patience)
+		err = fmt.Errorf("%w for %v", errSilent, timeout)
 	}
-	return reply, at, sent, err
+	return reply, endpoint, sent, err
 }
 
-// sendOn sends r on the connection that it belongs on.
-func (r *request) sendOn(ctx context.Context, n *node) (reply wire.Reply, at string, sent bool, err error) {
+// sendOn picks the connection for r (exclusive, or from the read or update pool) and sends r.
+func (r *request) sendOn(ctx context.Context, n *node) (reply wire.Reply, endpoint string, sent bool, err error) {
 	if r.exclusive {
 		reply, sent, err = n.sendExclusive(ctx, r.op, r.frame)
 		return reply, n.name, sent, err
 	}
 	if r.stalls > 0 && !r.update {
-		reply, at, err = n.resendSlowRead(ctx, r)
-		return reply, at, true, err
+		reply, endpoint, err = n.resendSlowRead(ctx, r)
+		return reply, endpoint, true, err
 	}
 	p := &n.reads
 	if r.update {
@@ -104,8 +103,8 @@ func (r *request) sendOn(ctx context.Context, n *node) (reply wire.Reply, at str
 	return reply, conn.endpoint, sent, err
 }
 
-// countStall makes the next try more patient if the node said nothing for too long: it may
-// be dead, or the read takes it longer than that.
+// countStall doubles the stall time-out of the next attempt if this one stalled. Otherwise a read
+// that really takes longer than the time-out would be retried for ever.
 func (r *request) countStall(err error) {
 	if errors.Is(err, errStalled) {
 		r.stalls++
@@ -130,22 +129,22 @@ func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
 			continue
 		}
 		s.attempts++
-		reply, at, sent, err := r.send(ctx, m)
+		reply, endpoint, sent, err := r.send(ctx, m)
 		switch {
 		case err == nil && reply.Err == nil:
 			return reply, nil
 		case err == nil && mayRetry(reply.Err.Code, r.update):
-			s.recordFailure(at, reply.Err)
+			s.recordFailure(endpoint, reply.Err)
 			c.followRedirect(m, reply.Err)
 		case err == nil:
-			return reply, s.refused(at, reply.Err)
+			return reply, s.refused(endpoint, reply.Err)
 		case sent && r.update:
 			if !errors.Is(err, errRetired) && ctx.Err() == nil {
 				c.finder.forget(m)
 			}
-			return reply, c.failCall(&s, ErrOutcomeUnknown, fmt.Errorf("%s: %w", at, err))
+			return reply, c.failCall(&s, ErrOutcomeUnknown, fmt.Errorf("%s: %w", endpoint, err))
 		default:
-			s.recordFailure(at, err)
+			s.recordFailure(endpoint, err)
 			r.countStall(err)
 			if sent { // a read that the master got: it is there, and slow
 				why = ErrUnavailable
@@ -170,7 +169,8 @@ func mayRetry(code command.Code, update bool) bool {
 	}
 }
 
-// followRedirect goes where a node that refused points to.
+// followRedirect forgets a master that refused a request, and adopts the node that the refusal
+// names. In Arakoon's protocol the message of CodeNotMaster is the master's name.
 func (c *Client) followRedirect(from *node, e *command.Error) {
 	if e.Code == command.CodeMaxConnections {
 		return // too busy: the same node is asked again
@@ -181,8 +181,8 @@ func (c *Client) followRedirect(from *node, e *command.Error) {
 	}
 }
 
-// master returns the master as far as known, or asks for it once. Neither a node
-// nor an error: there is none now.
+// master returns the known master, or runs one round to find it. It returns nil, nil if no node is
+// master now.
 func (c *Client) master(ctx context.Context, s *attemptLog) (*node, error) {
 	if m := c.finder.known(); m != nil {
 		return m, nil
@@ -197,8 +197,8 @@ func (c *Client) master(ctx context.Context, s *attemptLog) (*node, error) {
 	return round.master, nil
 }
 
-// onAny sends a read to one node after another, the one that served last first.
-// Nodes that are not fresh enough are asked once each.
+// onAny sends a read to one node after another, beginning with the node that served last. Nodes
+// that are not fresh enough are asked once each.
 func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 	s := attemptLog{op: r.op, key: r.key}
 	for n := 0; ; n++ {
@@ -208,7 +208,7 @@ func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 		var stale error
 		for nd := range c.localNodes {
 			s.attempts++
-			reply, at, _, err := r.send(ctx, nd)
+			reply, endpoint, _, err := r.send(ctx, nd)
 			if err == nil {
 				c.directory.startPolling(nd)
 			}
@@ -217,13 +217,13 @@ func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 				c.localReadNode.Store(nd)
 				return reply, nil
 			case err == nil && reply.Err.Code == command.CodeInconsistentRead:
-				stale = s.refused(at, reply.Err)
+				stale = s.refused(endpoint, reply.Err)
 			case err == nil && !mayRetry(reply.Err.Code, false):
-				return reply, s.refused(at, reply.Err)
+				return reply, s.refused(endpoint, reply.Err)
 			case err == nil:
-				s.recordFailure(at, reply.Err)
+				s.recordFailure(endpoint, reply.Err)
 			default:
-				s.recordFailure(at, err)
+				s.recordFailure(endpoint, err)
 				r.countStall(err)
 			}
 			if ctx.Err() != nil {
@@ -262,21 +262,21 @@ func (c *Client) onNode(ctx context.Context, name string, r request) (wire.Reply
 	}
 	for {
 		s.attempts++
-		reply, at, _, err := r.send(ctx, n)
+		reply, endpoint, _, err := r.send(ctx, n)
 		switch {
 		case err == nil && reply.Err == nil:
 			return reply, nil
 		case err == nil:
-			return reply, s.refused(at, reply.Err)
+			return reply, s.refused(endpoint, reply.Err)
 		case errors.Is(err, errRetired) && s.attempts < 10:
 		default:
-			s.recordFailure(at, err)
+			s.recordFailure(endpoint, err)
 			return reply, c.failCall(&s, ErrUnavailable, ctx.Err())
 		}
 	}
 }
 
-// failCall ends a call; one whose Client was closed says so.
+// failCall returns the error that ends a call. After Close it is, or wraps, ErrClosed.
 func (c *Client) failCall(s *attemptLog, kind, cause error) error {
 	if c.ctx.Err() != nil {
 		if kind == ErrOutcomeUnknown {

@@ -2,14 +2,16 @@
 // Each message is the magic and one frame of version 0; strings are a u16 and bytes.
 //
 //	dialler   hello         oldest u8, newest u8 (versions spoken), cluster id, sender, addressee
-//	acceptor  welcome       version u8 (0: refused), reason
+//	listener  welcome       version u8 (0: refused), reason
 //
 // If they have agreed on version 3 or more:
 //
 //	dialler   introduction  0 u8, disk, proof, address
-//	acceptor  introduction  refusal u8 (0: none), disk, zeros, address
+//	listener  introduction  refusal u8 (0: none), disk, zeros, address
 //
-// The side that refuses closes the connection. No incarnation is told, only hashes: a node can look
-// who is at an address and give nothing away. The handshake keeps out strangers that come by mistake,
-// not by force; the incarnations in every envelope are what safety rests on.
+// The side that refuses closes the connection. No incarnation is told, only hashes: a node can find out
+// which process is at an address and give nothing away. The handshake stops misconfigured nodes,
+// not attackers; safety rests on the incarnations in every envelope.
+//
+// Read handshake.go (hello, welcome), then introduction.go.
 package handshake

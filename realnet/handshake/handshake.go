@@ -125,8 +125,8 @@ func Read(src io.Reader) (msg []byte, first [4]byte, err error) {
 	return msg, first, err
 }
 
-// Agree picks the newest version that both sides speak; 0 if there is none, or none that
-// will do for a cluster of that version.
+// Agree picks the newest version that both sides speak. It returns 0 if there is none, or if that
+// version is older than the cluster's.
 func Agree(h Hello, cluster byte) byte {
 	v := min(h.Newest, core.Version)
 	if v < max(h.Oldest, core.OldestVersion, cluster) {
@@ -135,7 +135,8 @@ func Agree(h Hello, cluster byte) byte {
 	return v
 }
 
-// ForeignProtocol guesses what somebody speaks who is wrong on the peer port.
+// ForeignProtocol names the protocol that begins with these bytes, for a hint to a client that has
+// dialled the messaging port by mistake; "" if it is unknown.
 func ForeignProtocol(first [4]byte) string {
 	switch {
 	case first[0] == 0x16 && first[1] == 0x03:

@@ -41,16 +41,16 @@ type Refusal byte
 // The answers to an introduction.
 const (
 	Accepted    Refusal = iota
-	UnknownName         // the dialler is neither a member nor in the acceptor's file
-	NameInUse           // the acceptor is connected to another process of that name
+	UnknownName         // the dialler is neither a member nor in the listener's file
+	NameInUse           // the listener is connected to another process of that name
 	Replaced            // the same, and the dialler's disk has lost its vote to another one
 )
 
 // Introduction is what each end says of itself.
 type Introduction struct {
 	Identity
-	Proof   [16]byte // the dialler's; see Sign
-	Refusal Refusal  // the acceptor's
+	Proof   [16]byte // set by the dialler; see Sign
+	Refusal Refusal  // set by the listener
 }
 
 // Sign shows that the dialler knows the incarnations of the cluster and of the addressee. The proof

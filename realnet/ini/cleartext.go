@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// checkClearText refuses a file that switches encryption on, for there is none: its
-// author relies on it. clear_text = true says that he knows.
+// checkClearText refuses a file that switches TLS on: this server has none, and the operator would
+// wrongly rely on it. clear_text = true accepts unencrypted connections.
 func (l *loader) checkClearText(cfg *Config, global *Section) {
 	if l.bool(global, "clear_text") {
 		return

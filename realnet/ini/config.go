@@ -94,8 +94,7 @@ func (n *Node) Address() address.Address {
 	return address.Address{IPs: n.IPs, ClientPort: n.ClientPort, MessagingPort: n.MessagingPort, AdminPort: n.AdminPort, AdminIP: n.AdminIP}
 }
 
-// StoreDir and StoreFile are where the node's tree lies: NODE.db in home, or of a
-// witness, which serves no data, head.db in head_dir.
+// StoreDir is the directory of the node's store: home, or head_dir for a witness.
 func (n *Node) StoreDir() string {
 	if n.Witness {
 		return n.HeadDir

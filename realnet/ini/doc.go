@@ -1,12 +1,17 @@
 // Package ini reads Arakoon's configuration files: their dialect, exactly, and
 // what this server makes of each option.
 //
-// Three layers, one file each:
+//	text ─► Parse ─► File ─► loader ─► Config and Warnings, or an Error
 //
-//   - parse.go: the grammar. Parse gives a File, lines in and errors out.
-//   - scalar.go: how a value reads as integer, boolean, string, list.
-//   - load.go: Load gives a typed Config (config.go), LoadClient the part that clients read.
-//     roles.go and cleartext.go check what belongs together; lint.go warns about the rest.
+// The files, in reading order:
+//
+//	config.go            Config, the result
+//	parse.go, scalar.go  the grammar of a file, and of a value
+//	load.go              Load, LoadClient, and the loader's typed getters
+//	server.go, roles.go  reading and checking the options
+//	cleartext.go         refusing files that ask for TLS
+//	lint.go, nearest.go  warnings, with "did you mean"
+//	errors.go            Error and Warning
 //
 // options.go is the table of all options: type, default, meaning, and whether it
 // is honoured here or "accepted, without effect". A test writes

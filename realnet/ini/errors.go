@@ -18,6 +18,7 @@ type Error struct {
 	Code  int // ExitSyntax or ExitConfig
 }
 
+// Error gives file, line, cause and next step.
 func (e *Error) Error() string {
 	text := positionPrefix(e.File, e.Line) + clip(e.Cause)
 	if e.Next != "" {
@@ -45,6 +46,7 @@ type Warning struct {
 	Text string
 }
 
+// String gives file, line and text.
 func (w Warning) String() string { return positionPrefix(w.File, w.Line) + clip(w.Text) }
 
 func positionPrefix(file string, line int) string {

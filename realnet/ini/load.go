@@ -49,7 +49,7 @@ func LocalPath(location string) (string, error) {
 	return "", &Error{File: location, Cause: "unknown protocol:" + scheme, Next: "give the path of a local file", Code: ExitConfig}
 }
 
-// Open parses a file, and judges nothing of what it says.
+// Open reads and parses a file. It checks the syntax only.
 func Open(location string) (*File, error) {
 	path, err := LocalPath(location)
 	if err != nil {
@@ -70,8 +70,7 @@ func Open(location string) (*File, error) {
 	return Parse(f, path)
 }
 
-// loader turns a File into a Config and collects warnings on the way. The first
-// error stops it: get returns zero values from then on.
+// loader turns a File into a Config and collects warnings on the way. Only the first error is kept.
 type loader struct {
 	file     *File
 	client   bool
@@ -98,7 +97,7 @@ func (l *loader) fail(line, code int, cause, next string) {
 	}
 }
 
-// missing is Arakoon's own text for an option that is required.
+// missing fails with Arakoon's own text for a required option that is absent.
 func (l *loader) missing(s *Section, key string) {
 	l.fail(s.Line, ExitConfig, fmt.Sprintf("missing: %s %s", s.Name, key), fmt.Sprintf("add %s = … to section [%s]", key, s.Name))
 }

@@ -14,6 +14,7 @@ const (
 
 var placeNames = [...]string{"[global]", "node section", "log section", "batch section", "[nursery]"}
 
+// String names the kind of section as the documentation does.
 func (p Place) String() string { return placeNames[p] }
 
 // Type is how an option's value reads.
@@ -32,6 +33,7 @@ const (
 
 var typeNames = [...]string{"int", "float", "bool", "string", "list", "size", "duration"}
 
+// String names the type as the documentation does.
 func (t Type) String() string { return typeNames[t] }
 
 // Effect says what this server makes of an option.
@@ -49,6 +51,7 @@ const (
 
 var effectNames = [...]string{"honoured", "accepted, without effect", "for tools"}
 
+// String names the effect as the documentation does.
 func (e Effect) String() string { return effectNames[e] }
 
 // Option is one line of the table of all options.

@@ -79,7 +79,7 @@ func Parse(r io.Reader, name string) (*File, error) {
 	return p.file, nil
 }
 
-// numberedLine is a line that exists, with its number in the file.
+// numberedLine is a line that is not a comment, with its number in the file.
 type numberedLine struct {
 	text string
 	n    int
@@ -102,7 +102,7 @@ func splitLines(text string) []numberedLine {
 type parser struct {
 	file     *File
 	lines    []numberedLine
-	nextLine int
+	nextLine int // index into lines
 }
 
 func (p *parser) run() error {

@@ -53,7 +53,7 @@ func (l *loader) nodeStore(n *Node, s, global *Section) {
 	n.NoCompression = !on || l.bool(s, "disable_tlog_compression") || l.string(s, "tlog_compression") == "none"
 }
 
-// roles reads who may lead, and how updates are counted.
+// roles reads which nodes may become master, and the quorum rule.
 func (l *loader) roles(cfg *Config, global *Section) {
 	master, preferred := l.string(global, "master"), l.list(global, "preferred_masters")
 	for _, name := range preferred {
@@ -79,7 +79,7 @@ func (l *loader) roles(cfg *Config, global *Section) {
 	l.quorumRule(cfg, global)
 }
 
-// checkElectable refuses a configuration in which nobody may lead.
+// checkElectable refuses roles that contradict each other or leave no node to become master.
 func (l *loader) checkElectable(cfg *Config, global *Section) {
 	full := 0
 	for i := range cfg.Nodes {

@@ -208,8 +208,8 @@ func (l *loader) sinks(n *Node, s *Section) {
 	}
 }
 
-// checkAddresses refuses two listeners on one address. 127.0.0.1 and 0.0.0.0 are others on
-// each machine, and nodes are on different machines unless they share an ip.
+// checkAddresses refuses two listeners on one address. Each machine has its own 127.0.0.1 and
+// 0.0.0.0, so those collide only between nodes on one machine: nodes that share an ip.
 func (l *loader) checkAddresses(cfg *Config) {
 	taken := map[string]string{}
 	claim := func(n *Node, ip, key string, port int) {
@@ -236,8 +236,8 @@ func (l *loader) checkAddresses(cfg *Config) {
 	}
 }
 
-// machines are names of the machine on which the node listens at ip, as far as they are
-// needed to tell two listeners apart.
+// machines returns the scopes in which a port on ip must be unique: the node's own addresses if ip
+// exists on every machine and those don't, else one scope for the whole cluster.
 func (n *Node) machines(ip string) []string {
 	if !onEveryMachine(ip) || slices.ContainsFunc(n.IPs, onEveryMachine) {
 		return []string{""}

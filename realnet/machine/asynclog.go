@@ -7,22 +7,22 @@ import (
 	"time"
 )
 
-// Lines of the log that wait, and how long the end of a node waits for them.
+// How many log lines may be queued, and how long a stopping node waits for them to be written.
 const (
 	maxQueuedLines = 1024
 	flushTimeout   = time.Second
 )
 
-// asyncHandler writes a log on a goroutine of its own. A terminal that somebody has stopped,
-// a pipe that nobody reads or a disk that hangs makes its writer wait, and
-// here that may be the loop. Lines beyond maxQueuedLines are lost, and the next one says how many.
+// asyncHandler writes log lines on a goroutine of its own, so that a stopped terminal, a full pipe
+// or a hanging disk can't block the node's loop. Lines beyond maxQueuedLines are dropped, and the
+// next line that is written says how many.
 type asyncHandler struct {
 	next    slog.Handler
 	queue   chan func()
 	dropped *atomic.Int64
 }
 
-// StartLines returns the log to be used from now on; end writes what waits.
+// StartLines returns a logger that never blocks. end flushes its queue and stops it.
 func StartLines(to *slog.Logger) (log *slog.Logger, end func()) {
 	l := asyncHandler{to.Handler(), make(chan func(), maxQueuedLines), new(atomic.Int64)}
 	over, ended := make(chan struct{}), make(chan struct{})

@@ -72,8 +72,8 @@ func socketsOn(root string, port int) map[string]bool {
 	return sockets
 }
 
-// WarnOutgoing tells of a port that the kernel may give to any outgoing connection: then the
-// next start finds it taken.
+// WarnOutgoing warns of a port in the ephemeral range: an outgoing connection may occupy it while
+// the node is down.
 func WarnOutgoing(root, addr, what string, log *slog.Logger) {
 	_, port, _ := net.SplitHostPort(addr)
 	number, err := strconv.Atoi(port)

@@ -6,11 +6,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// minLimits are the limits of a process with which a node can start. Below them it would run
-// at first, and end when others connect or when it has data.
+// minLimits are the lowest resource limits with which a node starts. With lower ones it would start
+// well and fail later, when clients connect or its data grows.
 var minLimits = []struct {
 	resource int
-	least    uint64
+	minimum  uint64
 	what     string
 }{
 	{unix.RLIMIT_NOFILE, 256, "256 open files (ulimit -n, or LimitNOFILE)"},
@@ -18,7 +18,8 @@ var minLimits = []struct {
 	{unix.RLIMIT_AS, 4 << 30, "4 GiB of address space (ulimit -v, or LimitAS), of which it uses little"},
 }
 
-// RaiseLimits takes all that the system allows this process. The error names what is too little.
+// RaiseLimits raises the soft resource limits to the hard ones. It fails if a hard limit is too
+// low.
 func RaiseLimits() error {
 	for _, l := range minLimits {
 		var r unix.Rlimit
@@ -26,9 +27,9 @@ func RaiseLimits() error {
 			continue // then there is nothing to go by
 		}
 		if r.Cur < r.Max {
-			_ = unix.Setrlimit(l.resource, &unix.Rlimit{Cur: r.Max, Max: r.Max}) // everybody may
+			_ = unix.Setrlimit(l.resource, &unix.Rlimit{Cur: r.Max, Max: r.Max}) // needs no privilege
 		}
-		if r.Max < l.least {
+		if r.Max < l.minimum {
 			return fmt.Errorf("realnet: the limits of this process are too low: allow it %s", l.what)
 		}
 	}

@@ -4,4 +4,7 @@
 //
 // Files are made with mode 0600, directories with 0700. Paths can't leave the
 // root by name; symbolic links below it are the operator's business.
+//
+// Read osdisk.go (Disk and its files), then sync_linux.go and sync_other.go (the sync call) and
+// openfiles.go (files that vanish while they are open).
 package osdisk

@@ -7,9 +7,9 @@ import (
 	"sync"
 )
 
-// openFiles has the path of every open file, so that the disk notices when somebody else removes
-// or moves one, or mounts another disk there. What is written to it then is lost when the
-// process ends.
+// openFiles tracks the path of every open file, so that the disk notices when another process
+// removes or moves one, or mounts another disk over it. Writes to such a file still succeed, but
+// the next start would not find them.
 type openFiles struct {
 	mu    sync.Mutex
 	paths map[*os.File]string
@@ -38,7 +38,7 @@ func (p *openFiles) close(f *os.File) error {
 	return f.Close()
 }
 
-// rename renames a file. An open one at the new path is gone on purpose.
+// rename renames a file. An open file that it replaces is no longer tracked.
 func (p *openFiles) rename(from, to string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -75,7 +75,7 @@ func (p *openFiles) forget(path string) {
 	}
 }
 
-// firstMissing is the path of an open file that isn't there any more; "" if all are.
+// firstMissing returns the lowest path that no longer leads to its open file; "" if all do.
 func (p *openFiles) firstMissing() (first string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

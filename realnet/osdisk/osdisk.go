@@ -207,12 +207,12 @@ func syncDir(p string) error {
 	return err
 }
 
-// minFreeInodes is how many files there must be room for: the log can't go over to its next one
-// without any, however many bytes are free.
+// minFreeInodes is the number of free inodes below which the disk counts as full: without inodes
+// the log can't start its next segment, however many bytes are free.
 const minFreeInodes = 16
 
-// Free implements disk.Disk: what the file system leaves to ordinary users. One that has
-// (nearly) no inodes left is full. Those that tell no number of them make them as they need.
+// Free implements disk.Disk: the bytes available to ordinary users, or 0 if inodes are short. A
+// file system that reports no inode count allocates inodes on demand.
 func (d *Disk) Free() (uint64, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(d.root, &st); err != nil {

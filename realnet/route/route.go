@@ -1,9 +1,17 @@
 // Package route decides at which address a node talks to one peer. It has neither sockets nor a clock.
 //
-// There is one link per name, and the process at its other end learns every incarnation. So the link
-// goes to the voter's disk wherever that is found; to another disk only if the voter is at no known
-// address; and to an address that merely somebody claims only if a member has been away for some
-// time. While the link isn't the best one possible, the better addresses are still tried.
+// A node has one outgoing connection per peer name, the link. Messages on it reveal incarnations,
+// so it should reach the right process. In order of preference it goes:
+//
+//  1. to the process that has the voter's disk, wherever that is found;
+//  2. to a process with another disk, if the voter is at no known address;
+//  3. to an address announced without proof, if the member has been away for a grace period.
+//
+// While the link isn't the best one possible, the better addresses are still tried.
+//
+//	file, membership ───── Learn ─► Table ─► Candidates ─► the node dials
+//	inbound connections ── Add ───►   ▲                          │
+//	                                  └─── Offer, Miss, Lose ◄───┘
 package route
 
 import (
@@ -13,7 +21,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/handshake"
 )
 
-// Source says where an address comes from. Of two ways to the same disk the lower one is taken.
+// Source says where an address comes from. Of two addresses of one disk, the lower value wins.
 type Source int
 
 // The sources of addresses.
@@ -21,10 +29,11 @@ const (
 	File    Source = iota // this node's configuration; first, for it may name a proxy or a tunnel
 	Log                   // the membership
 	Proven                // announced by a process that knows this node's incarnation
-	Claimed               // announced by anybody: a new disk has nothing to show
+	Claimed               // announced without proof, as a node with a new disk must
 	Sources               // how many there are
 )
 
+// String names the origin for log lines.
 func (s Source) String() string { return [...]string{"file", "log", "announcement", "announcement"}[s] }
 
 // Known is what the file and the log say of a peer. Addresses are host:port.
@@ -41,7 +50,8 @@ type Link struct {
 	Dialled string
 }
 
-// Caller is a connection that was dialled in the peer's name. What it announces counts while it is open.
+// Caller is an inbound connection under the peer's name. Its announced addresses are candidates
+// while it is open.
 type Caller struct {
 	handshake.Identity
 	Announced []string
@@ -55,16 +65,16 @@ type Table struct {
 	callers     []*Caller
 	link        *Link
 	linkEndedAt time.Time       // when the last link ended
-	missed      map[string]bool // known addresses at which the voter wasn't found since
+	missed      map[string]bool // known addresses at which the voter wasn't found since linkEndedAt
 }
 
-// New returns a table without a link. A member must be away for grace before a claim counts: one
-// that merely restarts must not open the door to a stranger.
+// New returns a table without a link. A member must be away for grace before a Claimed address is
+// dialled: otherwise any process could take over the link while the member restarts.
 func New(now time.Time, grace time.Duration) *Table {
 	return &Table{grace: grace, linkEndedAt: now, missed: map[string]bool{}}
 }
 
-// Learn takes in what is known now.
+// Learn replaces what the file and the membership say of the peer.
 func (t *Table) Learn(k Known) {
 	if k.Voter != t.known.Voter || !slices.Equal(k.Log, t.known.Log) {
 		clear(t.missed)
@@ -85,7 +95,7 @@ func (t *Table) Candidates(s Source, now time.Time) []string {
 	})
 }
 
-// mayImprove says whether a source may give a better link than there is.
+// mayImprove reports whether addresses of origin s may give a better link than the present one.
 func (t *Table) mayImprove(s Source, now time.Time) bool {
 	switch {
 	case t.link != nil && t.mayBeVoter(t.link.Disk):
@@ -99,7 +109,7 @@ func (t *Table) mayImprove(s Source, now time.Time) bool {
 	}
 }
 
-// away says that nothing shows the peer to be alive, for long enough.
+// away reports whether the peer has shown no sign of life for the grace period.
 func (t *Table) away(now time.Time) bool {
 	return !t.hasInboundVoter() && (t.link == nil || t.retired(t.link.Disk)) && now.Sub(t.linkEndedAt) >= t.grace
 }
@@ -121,7 +131,7 @@ func (t *Table) addresses(s Source) (all []string) {
 	return all
 }
 
-// originOf is the best source that has an address; Proven for all that were announced.
+// originOf returns the best origin of an address; Proven for any announced one.
 func (t *Table) originOf(addr string) Source {
 	switch {
 	case slices.Contains(t.known.File, addr):
@@ -133,7 +143,7 @@ func (t *Table) originOf(addr string) Source {
 	}
 }
 
-// mayBeVoter says that a disk is the voter's, or that nobody can tell.
+// mayBeVoter reports whether disk is the voter's, or either fingerprint is unknown.
 func (t *Table) mayBeVoter(disk handshake.Fingerprint) bool {
 	return disk == t.known.Voter || disk.IsZero() || t.known.Voter.IsZero()
 }
@@ -142,8 +152,8 @@ func (t *Table) retired(disk handshake.Fingerprint) bool {
 	return !t.mayBeVoter(disk) && slices.Contains(t.known.Retired, disk)
 }
 
-// missedAt says that the voter was looked for at all these addresses. It is asked while the link, if
-// there is one, leads to another disk.
+// missedAt reports whether all these addresses were tried without finding the voter. The link's
+// address counts as tried: this is only called while the link, if any, leads to another disk.
 func (t *Table) missedAt(lists ...[]string) bool {
 	return !slices.ContainsFunc(slices.Concat(lists...), func(a string) bool {
 		return !t.missed[a] && (t.link == nil || t.link.Dialled != a)
@@ -204,8 +214,9 @@ func (t *Table) Lose(l *Link, now time.Time) bool {
 	return true
 }
 
-// Judge says whether a caller is listened to. A second process of the name is not: answers would go to
-// the first, and the master would take its address, or its empty disk, for the voter's.
+// Judge decides whether an inbound connection is accepted. A second process under the peer's name
+// is refused: answers would go to the first one, and the master would mistake the second one's
+// address, or its empty disk, for the voter's.
 func (t *Table) Judge(c *Caller) handshake.Refusal {
 	switch l := t.link; {
 	case l == nil || l.Identity == c.Identity || l.Disk.IsZero() || c.Disk.IsZero():
@@ -219,7 +230,7 @@ func (t *Table) Judge(c *Caller) handshake.Refusal {
 	}
 }
 
-// Add counts a caller in, until Remove.
+// Add registers an inbound connection, until Remove.
 func (t *Table) Add(c *Caller) { t.callers = append(t.callers, c) }
 
 // Remove forgets a caller and what it announced.

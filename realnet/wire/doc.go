@@ -14,15 +14,21 @@
 //	list T    := count i32, T ...   (the order of the elements differs, see below)
 //	consistency := 00 (consistent) | 01 (no guarantees) | 02 stamp i64 (at least)
 //
-// Where to read:
+// The way of an update (queries have AppendQuery and AppendAnswer):
+//
+//	client                     server
+//	AppendUpdate ── command ─► Scanner.Scan ─► DecodeRequest
+//	ReadReply    ◄─ answer ─── AppendResult ◄─ command.Result
+//
+// The files, in reading order:
 //
 //	op.go          opcodes, and the table of their fields
-//	code.go        which return codes end the connection; fixed messages
-//	prologue.go    the first bytes; who speaks another protocol
+//	messages.go    the fixed messages of failures
+//	prologue.go    the first bytes; hints for clients of other protocols
 //	scan.go        Scanner: where a command ends, while its bytes arrive
 //	request.go     commands decoded           encode.go    commands encoded
 //	sequence.go    the payload of SEQUENCE, both ways
-//	response.go    answers encoded            reply.go     answers decoded
+//	response.go    answers encoded            reply.go     answers decoded, by replyreader.go
 //	stats.go       the STATISTICS payload: named fields
 //	codec.go       the primitives
 //

@@ -18,8 +18,7 @@ func AppendPing(b []byte, client, cluster string) []byte {
 	return AppendString(AppendString(appendWord(b, OpPing), client), cluster)
 }
 
-// AppendCollapse appends COLLAPSE_TLOGS, AppendCopyDBToHead COPY_DB_TO_HEAD: keep is
-// how many log files stay.
+// AppendCollapse appends COLLAPSE_TLOGS; keep is how many log files stay.
 func AppendCollapse(b []byte, keep int32) []byte {
 	return AppendInt32(appendWord(b, OpCollapseTLogs), keep)
 }

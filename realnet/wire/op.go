@@ -3,7 +3,7 @@ package wire
 import "fmt"
 
 // Magic marks the prologue (compared for equality) and every command word
-// (tested bit by bit, as the original does).
+// (tested bit by bit, as the OCaml Arakoon does).
 const Magic uint32 = 0xb1ff0000
 
 // Version is the only protocol version there is.
@@ -99,7 +99,7 @@ type layout struct {
 	name   string
 	served bool
 	// answersMalformed: a malformed field is answered with an error before the connection
-	// closes; else it closes without a word. (The original parses some commands
+	// closes; else it closes without a word. (The OCaml Arakoon parses some commands
 	// inside its error handler and some outside.)
 	answersMalformed bool
 	fields           []field

@@ -23,7 +23,7 @@ func AppendPrologue(b []byte, cluster string) []byte {
 // ReadPrologue checks the first bytes of a connection and returns how many they
 // are. ErrShort asks for more. Any other error ends the connection, as soon as
 // the offending field is complete: without a word for a client of Arakoon, with
-// a hint for somebody who speaks HTTP or TLS.
+// a hint for a client that speaks HTTP or TLS.
 func ReadPrologue(b []byte, cluster string) (int, error) {
 	if len(b) < 4 {
 		return 0, ErrShort

@@ -25,7 +25,7 @@ func AppendResult(b []byte, op Op, r command.Result) []byte {
 	return StreamResult(b, op, r, noFlush)
 }
 
-// StreamResult is to AppendResult what StreamAnswer is to AppendAnswer.
+// StreamResult appends as AppendResult does, and calls flush as StreamAnswer does.
 func StreamResult(b []byte, op Op, r command.Result, flush func([]byte) []byte) []byte {
 	if r.Code != command.CodeOK {
 		return AppendError(b, r.Code, r.Message)
@@ -46,7 +46,7 @@ func AppendAnswer(b []byte, op Op, a command.Answer) []byte {
 	return StreamAnswer(b, op, a, noFlush)
 }
 
-// noFlush is the flush of a caller that wants all of an answer.
+// noFlush is the flush function that keeps the whole answer in the buffer.
 func noFlush(b []byte) []byte { return b }
 
 // flushBytes is how many bytes of an answer StreamAnswer gathers.
@@ -73,7 +73,7 @@ func StreamAnswer(b []byte, op Op, a command.Answer, flush func([]byte) []byte) 
 		return streamReversed(b, a.Keys, streamString[string], flush)
 	case OpRangeEntries, OpRevRangeEntries:
 		return streamReversed(b, a.Entries, streamEntry, flush)
-	case OpMultiGetOption: // alone in the order asked for
+	case OpMultiGetOption: // the only list that is not reversed
 		b = AppendInt32(b, int32(len(a.Options)))
 		for _, o := range a.Options {
 			if b = streamOption(b, o, flush); b == nil {

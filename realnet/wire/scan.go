@@ -16,22 +16,23 @@ const (
 	MaxKeys = 1 << 20
 )
 
-// ProtocolError is why a connection ends: bytes that are no command of ours.
-// Answer, if not empty, is sent before the close.
+// ProtocolError ends a connection whose bytes are no valid command. Answer, if not empty, is sent
+// before the close.
 type ProtocolError struct {
 	Reason string
 	Answer []byte
 }
 
+// Error returns the reason.
 func (e *ProtocolError) Error() string { return "wire: " + e.Reason }
 
 // Scanner finds the end of a command while its bytes arrive. It reads no field
 // twice, so that a command that comes in a million pieces costs no more than one
-// that comes at once. The zero value is ready; it is so again after a command.
+// that comes at once. The zero value is ready; it resets itself after a command.
 type Scanner struct {
 	layout       *layout // nil: the command word is not read yet
-	fieldIndex   int     // fields passed
-	elementsLeft int     // elements left of the list in fields[fields]
+	fieldIndex   int     // the field being scanned, in layout.fields
+	elementsLeft int     // of that field, if it is a list
 	off          int     // bytes passed
 	need         int     // no use in scanning before the command has so many bytes
 }

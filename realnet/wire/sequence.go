@@ -22,7 +22,7 @@ import (
 // The keys of AssertRange travel in descending order. AdminSet writes to a space
 // of its own that no client can see; here it is accepted and does nothing. The
 // tags 4 (MasterSet) and 10 to 12 (nursery) are refused: 4 lets a client plant a
-// master's name. Bytes behind the update are ignored, as the original does.
+// master's name. Bytes behind the update are ignored, as the OCaml Arakoon does.
 const (
 	tagSet            = 1
 	tagDelete         = 2
@@ -66,13 +66,13 @@ func decodeSequence(payload []byte) (command.Sequence, error) {
 	return u.(command.Sequence), nil
 }
 
-// stepReader reads a payload, which nobody has checked yet; after the first
-// thing that is wrong everything is empty.
+// stepReader decodes the unchecked payload of a sequence. After the first problem all reads return
+// zero values.
 type stepReader struct {
 	b            []byte
-	stepsLeft    int // that may still come
-	refusedSteps int // steps so far, if those are too many
-	problem      string
+	stepsLeft    int    // how many more steps the limit allows
+	refusedSteps int    // the number of steps that exceeded the limit; 0: it holds
+	problem      string // the first problem; "": none
 }
 
 func (d *stepReader) fail(format string, args ...any) {

@@ -1,5 +1,5 @@
 // Package adminport talks to the admin port of a node: for the verbs that ask a
-// node about itself, and for who runs clusters of processes.
+// node about itself, and for code that runs clusters of processes.
 package adminport
 
 import (
@@ -38,6 +38,7 @@ type Refusal struct {
 	Reason     string // a core.Reason, as its String has it; "": the node gave none
 }
 
+// Error gives the node's name and its text.
 func (e *Refusal) Error() string { return "node " + e.Node + ": " + e.Text }
 
 // Ask sends a request for a path to a node of a cluster and returns the body of the

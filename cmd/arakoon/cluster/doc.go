@@ -12,4 +12,13 @@
 //
 // No process outlives its parent: the kernel kills the children when the parent
 // dies, however it dies (proc_linux.go). Nothing is restarted by itself.
+//
+// The files, in reading order:
+//
+//	cluster.go              Options, Open, Close
+//	layout.go, machines.go  writing cluster.ini; adding and dropping nodes in it
+//	process.go              starting, signalling and stopping a node
+//	spawner.go, proc_*.go   tying the children's lives to the parent's
+//	status.go               asking the nodes, and waiting for a state
+//	usage.go                memory and disk use
 package cluster

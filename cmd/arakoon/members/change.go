@@ -25,7 +25,7 @@ const repeatEvery = 50 * time.Millisecond
 type Changer struct {
 	File          *ini.Config
 	MasterTimeout time.Duration     // how long the cluster may be without a master
-	Progress      func(line string) // hears what an order waits for
+	Progress      func(line string) // is called with what an order waits for
 
 	known  *ini.Config        // the nodes as last surveyed: those of File may all leave
 	master *ini.Node          // nil: to be found
@@ -49,8 +49,8 @@ func (c *Changer) Prepare(ctx context.Context, newcomers []*ini.Node) error {
 	return nil
 }
 
-// withoutNewcomers returns the file without the newcomers, which may have founded a cluster of their own;
-// all of it if only they answer.
+// withoutNewcomers returns the file without the newcomers, which may have founded a cluster of
+// their own. If no other node answers it returns the whole file.
 func (c *Changer) withoutNewcomers(ctx context.Context, newcomers []*ini.Node) *ini.Config {
 	if len(newcomers) == 0 {
 		return c.File
@@ -157,8 +157,8 @@ func (c *Changer) Do(ctx context.Context, o core.Order) error {
 	}
 }
 
-// checkIsMember refuses an order about a node that is no member. Repeated, the removal of a misspelt
-// name would be done, and the wrong machine switched off.
+// checkIsMember refuses an order about a node that is no member. The master reports a repeated
+// removal of an unknown name as done, so after a typo the operator would switch off a voter.
 func checkIsMember(o *core.Order, ms *client.Membership) error {
 	switch name := o.Node.Name; {
 	case o.Verb == core.VerbReplace && ms.Find(o.Old) == nil:
@@ -185,7 +185,8 @@ type refusal string
 
 func (r refusal) Error() string { return string(r) }
 
-// try gives the order once. Done is what the master has said and shows: its status lags a little.
+// try posts the order once. The order is done when the master has said so and its membership, which
+// lags a little, shows it too.
 func (c *Changer) try(ctx context.Context, a *attempt) (done bool, err error) {
 	if err := c.findMaster(ctx); err != nil {
 		return false, err
@@ -193,7 +194,7 @@ func (c *Changer) try(ctx context.Context, a *attempt) (done bool, err error) {
 	if a.done && inForce(&a.order, c.last) {
 		return true, nil
 	}
-	if a.seenInLog && c.last.Serving && !underWay(&a.order, c.last) && !inForce(&a.order, c.last) { // to repeat it would undo that
+	if a.seenInLog && c.last.Serving && !underWay(&a.order, c.last) && !inForce(&a.order, c.last) { // repeating it would undo the other command
 		return false, refusal("another command has taken the change back. Next: arakoon member ls")
 	}
 	a.seenInLog = a.seenInLog || underWay(&a.order, c.last)
@@ -225,8 +226,9 @@ func (c *Changer) onPostError(a *attempt, err error) (done bool, _ error) {
 	return false, nil
 }
 
-// watch follows an order by the client port of a master that takes none from here. That is the
-// rule when a master replaces itself: admin ports are open to their own machines only.
+// watch follows an order through the client port when the master's admin port is out of reach. That
+// is usual after a master has replaced itself: by default the new master's admin port is open to
+// its own machine only.
 func (c *Changer) watch(a *attempt, closed error) (done bool, err error) {
 	o, m := &a.order, c.last.Find(a.order.Node.Name)
 	switch {
@@ -250,7 +252,7 @@ func (c *Changer) reportWaiting(a *attempt, what string) {
 }
 
 func (c *Changer) post(ctx context.Context, o *core.Order) (state realnet.OrderState, err error) {
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout) // it answers at once, or hangs and will be succeeded
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout) // a master that hangs will be replaced
 	defer cancel()
 	body, err := adminport.Ask(ctx, c.File.ClusterID, http.MethodPost, c.master, realnet.OrderPath(o))
 	if err == nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
 
-// checkNewcomer refuses a node that would never get its vote, before the log has heard of it. One
-// that was started a moment ago gets half of the patience to answer: it makes its files first.
+// checkNewcomer refuses a node that would never get its vote, before the order is in the log. It
+// waits half of MasterTimeout for an answer: a node that was just started creates its files first.
 func (c *Changer) checkNewcomer(ctx context.Context, n *ini.Node) error {
 	for end := time.Now().Add(c.MasterTimeout / 2); ; {
 		a := ask(ctx, c.File.ClusterID, n)
@@ -42,8 +42,8 @@ func checkJoinable(a answer, cluster string) error {
 	return checkSameSection(n, &m.File)
 }
 
-// checkSameSection refuses a node that isn't what the order would put on the record: a witness that
-// counted as a full voter would leave its datacentre without one.
+// checkSameSection refuses a node that runs with other options than the order would record. A
+// witness recorded as a full voter could leave its datacentre without any copy of the data.
 func checkSameSection(n *ini.Node, own *client.NodeFile) error {
 	for _, o := range []struct {
 		key         string

@@ -29,7 +29,7 @@ var ErrOldBuild = errors.New(`it runs an older build, which knows no changes of 
 // Survey is what the nodes of a file, and the members that they named, say of the members.
 type Survey struct {
 	file    *ini.Config
-	answers map[string]answer // by name; of a node that was asked at two addresses, one that came
+	answers map[string]answer // by node name; of two addresses, the one that answered
 }
 
 // answer is what came back from a node at one address.
@@ -126,7 +126,7 @@ func (s *Survey) record(a answer) {
 	}
 }
 
-// isOurCluster reports whether m is of a cluster that the file may mean.
+// isOurCluster reports whether m has members and matches the file's cluster_incarnation, if any.
 func (s *Survey) isOurCluster(m *client.Membership) bool {
 	return m != nil && len(m.Members) > 0 && cmp.Or(s.file.Incarnation, m.Cluster) == m.Cluster
 }

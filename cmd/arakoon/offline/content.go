@@ -11,13 +11,13 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// content is what a file holds: that of the directory until it is changed, then
-// bytes in memory. Handles share it.
+// content is a copy-on-write file: reads go to the real file until the first change, then to a copy
+// in memory. Handles share it.
 type content struct {
 	mu       sync.Mutex
-	f        *os.File // of the directory
+	f        *os.File // the real file; nil if the file was created in memory
 	b        []byte   // instead of f, once changed
-	inMemory bool     // b counts
+	inMemory bool     // b has replaced f
 	size     int64    // of f
 }
 

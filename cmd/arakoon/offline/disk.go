@@ -65,8 +65,8 @@ func translated(err error) error {
 	return err
 }
 
-// Lock implements disk.Disk within this process only: whoever looks at a dead
-// node's files stopped the node before.
+// Lock implements disk.Disk within this process only. Running tells whether a node uses the
+// directory.
 func (o *Disk) Lock(dir string) (disk.Unlocker, error) {
 	if err := o.hasDir(dir); err != nil {
 		return nil, err

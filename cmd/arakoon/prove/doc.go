@@ -25,5 +25,5 @@
 //
 // The node's own recovery runs over each log, and the node's own store replays
 // the entries, both on a disk that leaves the files as they are (package offline).
-// examine.go reads the nodes, state.go replays, doubts.go judges.
+// examine.go reads the nodes, state.go replays, doubts.go finds the doubts.
 package prove

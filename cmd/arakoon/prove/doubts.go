@@ -7,9 +7,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// checkSettings looks at all voters and waivers under which an update above the base may have
-// been acknowledged. A change of voters counts as soon as it is accepted here: the others reach
-// its boundary by a majority, and may have gone on behind it without this datacentre.
+// checkSettings checks every membership and waiver under which an update above the base may have
+// been acknowledged. A change of voters counts as soon as it is accepted here: a majority elsewhere
+// may have put it in force and gone on without this datacentre.
 func (p *Proof) checkSettings(dc string, g *core.Genesis, above map[core.Instance]core.Entry) {
 	chosen := decoded(p.setting)
 	if m := chosen.Members; m.Change.From != 0 && p.Base >= m.At+core.Instance(g.Alpha) {
@@ -35,10 +35,12 @@ func decoded(setting []byte) core.Setting {
 	return s
 }
 
-// afterChange returns a setting as it is behind the boundary of its change, if it has one.
+// afterChange returns the setting that holds once the pending change of voters, if any, is in
+// force.
 func afterChange(s core.Setting) core.Setting { return s.InForce(s.Members.Change.From) }
 
-// checkVoters looks whether the logs at hand are those that count under a membership.
+// checkVoters records a doubt if, under membership m, the available logs may lack an acknowledged
+// update.
 func (p *Proof) checkVoters(dc string, g *core.Genesis, m core.Membership) {
 	if len(m.Voters) == 0 {
 		m = g.Membership()
@@ -71,7 +73,7 @@ func (p *Proof) nodeNamed(name string) *openedNode {
 	return nil
 }
 
-// checkLog looks whether h has all that a voter accepted.
+// checkLog records a doubt unless h has everything that voter v accepted.
 func (p *Proof) checkLog(g *core.Genesis, v *core.Member, h *openedNode) {
 	if h == nil {
 		p.doubt("the log of voter %s is not at hand: what only it holds is missing", v.Name)

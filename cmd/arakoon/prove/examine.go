@@ -39,7 +39,7 @@ type Proof struct {
 	// Base is the instance through which every value is known to be chosen.
 	Base core.Instance
 	// Through is the last instance that these nodes accepted: nothing above it was
-	// acknowledged. The values from Base on are in More.
+	// acknowledged. The values from Base on are in Undecided.
 	Through   core.Instance
 	Undecided []Accepted
 	Sources   []Source
@@ -68,8 +68,8 @@ type Source struct {
 	Last         core.Instance // accepted
 	Promised     core.Ballot
 	Checkpoint   core.Instance // of the store; 0: none
-	StoreProblem string        // why the store is of no use; "": it is
-	LogProblem   string        // why the log is of no use; "": it is
+	StoreProblem string        // why the store is unusable; "": it is usable
+	LogProblem   string        // why the log is unusable; "": it is usable
 }
 
 // Close gives up the files that the states are read from.
@@ -101,7 +101,7 @@ type openedNode struct {
 
 	store     *kvstore.Store
 	storeDisk *offline.Disk // nil: the store is empty, in memory
-	// storeProblem is why, though there is a file.
+	// storeProblem is why an existing store file could not be opened.
 	storeProblem error
 }
 
@@ -237,7 +237,7 @@ func (h *openedNode) openLog(o *Options, n *Node) error {
 // random fills b from the system's generator, which can't fail on Linux.
 func random(b []byte) { _, _ = rand.Read(b) }
 
-// findGenesis is how the cluster began, as the nodes know.
+// findGenesis returns the genesis of the first node that has one, or nil.
 func findGenesis(holders []*openedNode) *core.Genesis {
 	for _, h := range holders {
 		if h.opened.Restored.Genesis != nil {

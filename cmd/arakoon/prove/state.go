@@ -41,8 +41,8 @@ func (s *State) Entries(fn func(key string, value []byte) error) error {
 // replayBytes bounds how much of a log is in memory at a time.
 const replayBytes = 4 << 20
 
-// replay makes the states after Base and Through: from a store whose successors
-// the logs have.
+// replay builds the states after Base and Through. It tries each node's store until it finds one
+// from which the logs continue without a gap.
 func (p *Proof) replay(above map[core.Instance]core.Entry) error {
 	// The log that goes farthest first: its own store fits to it.
 	order := slices.Clone(p.nodes)
@@ -99,8 +99,8 @@ func stateOf(store *kvstore.Store) (State, error) {
 	return State{Instance: v.Applied(), Keys: keys, Content: content, Chain: v.Chain(), view: v}, nil
 }
 
-// readChosen reads the next chosen entries from the first log that has them: what lies
-// at or below a log's commit index is held there in a ballot that counts.
+// readChosen reads the next chosen entries from the first log that has them. An entry at or below a
+// log's commit index has the chosen value.
 func readChosen(order []*openedNode, from, through core.Instance) ([]core.Entry, error) {
 	var errs []error
 	for _, h := range order {
