@@ -20,7 +20,7 @@ func (s *Store) Admit(update []byte) error {
 	return s.opts.Limits.Check(u)
 }
 
-// Grows implements core.StateMachine. What can't be decoded is Admit's to refuse.
+// Grows implements core.StateMachine. It is false for a malformed update, which Admit refuses.
 func (s *Store) Grows(update []byte) bool {
 	u, err := command.Decode(update)
 	return err == nil && grows(u)

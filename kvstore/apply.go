@@ -15,40 +15,41 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 	if i != s.applied+1 {
 		panic(fmt.Sprintf("kvstore: instance %d applied after %d", i, s.applied))
 	}
-	if s.broken != nil {
-		return nil, s.broken
+	if s.applyErr != nil {
+		return nil, s.applyErr
 	}
-	table := &s.txn.table
-	table.base = s.base.acquire()
-	table.entries, table.bytes = 0, 0
+	mutable := &s.txn.mutable
+	mutable.base = s.base.acquire()
+	mutable.writtenEntries, mutable.writtenBytes = 0, 0
 	results, updates := s.execute(i, v, wanted)
-	table.base.release()
-	table.base = nil
-	if table.err != nil {
+	mutable.base.release()
+	mutable.base = nil
+	if mutable.err != nil {
 		for _, r := range results {
 			core.ReleaseResult(r)
 		}
 		s.failedReads.Add(1)
-		s.broken = s.explained(fmt.Errorf("kvstore: %s: instance %d can't be applied: %w", s.opts.Path, i, table.err))
-		return nil, s.broken
+		s.applyErr = s.withRepairAdvice(fmt.Errorf("kvstore: %s: instance %d can't be applied: %w", s.opts.Path, i, mutable.err))
+		return nil, s.applyErr
 	}
 	s.applied = i
-	s.count(v, updates)
-	if s.isPoint(v) {
-		s.freezePoint()
-	} else if i%chainMarkEvery == 0 {
-		s.addMark()
+	s.countWrites(v, updates)
+	if s.isFreezePoint(v) {
+		s.onFreezePoint()
+	} else if i%chainDigestEvery == 0 {
+		s.recordChainDigest()
 	}
-	s.watchMemory()
-	s.watchRoom()
+	s.freezeIfMemtableFull()
+	s.freezeIfSpaceLow()
 	return results, nil
 }
 
-// watchMemory freezes a table that is as large as it may get on a node with little memory.
-func (s *Store) watchMemory() {
+// freezeIfMemtableFull freezes between two freeze points if the mutable memtable has reached its
+// share of them (Options.TablesPerPoint), as it does on a node with little memory.
+func (s *Store) freezeIfMemtableFull() {
 	c, n := &s.counters, s.opts.TablesPerPoint
-	full := c.held*n >= s.opts.FreezeEntries || c.heldSize*n >= s.opts.FreezeBytes
-	if b := s.base.p.Load(); n > 1 && full && b.root != nil && b.frozen == nil {
+	full := c.memtableEntries*n >= s.opts.FreezeEntries || c.memtableBytes*n >= s.opts.FreezeBytes
+	if b := s.base.p.Load(); n > 1 && full && b.root != nil && b.immutable == nil {
 		s.freeze(false)
 	}
 }
@@ -59,7 +60,7 @@ func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []a
 	updates, err := v.Updates()
 	if !v.IsBatch() || err != nil {
 		s.chain.begin(i, 0)
-		s.chain.bytes(v)
+		s.chain.hashBytes(v)
 		s.chain.end()
 		if v.Sets() && err == nil {
 			setting := core.SettingAfter(s.Setting(), i, v)
@@ -68,22 +69,22 @@ func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []a
 		return nil, 0
 	}
 	whole := chainsValues(v)
-	s.txn.text = command.MaxTextBytes
+	s.txn.maxFailureText = command.MaxTextBytes
 	if whole {
-		s.txn.text = chainedText
+		s.txn.maxFailureText = maxChainedText
 	}
 	s.chain.begin(i, len(updates))
 	if wanted {
 		results = make([]any, len(updates))
 	}
 	for n, encoded := range updates {
-		s.txn.long = ""
-		o := s.update(encoded)
+		s.txn.longFailureText = ""
+		o := s.executeUpdate(encoded)
 		var value []byte
 		if whole && o.some {
-			value = s.txn.table.read(&o.value)
+			value = s.txn.mutable.read(&o.value)
 		}
-		s.chain.add(encoded, &o, cmp.Or(s.txn.long, o.Message), value, whole)
+		s.chain.hashUpdate(encoded, &o, cmp.Or(s.txn.longFailureText, o.Message), value, whole)
 		if wanted {
 			results[n] = s.result(&o)
 		}
@@ -92,7 +93,7 @@ func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []a
 	return results, len(updates)
 }
 
-func (s *Store) update(encoded []byte) outcome {
+func (s *Store) executeUpdate(encoded []byte) outcome {
 	u, err := command.Decode(encoded)
 	if err != nil {
 		// Its text may differ between versions of the decoder, so it is not part of
@@ -102,34 +103,35 @@ func (s *Store) update(encoded []byte) outcome {
 	return s.txn.run(u)
 }
 
-// count adds an instance to the counters. An update counts as one entry even if
-// it wrote nothing, and a value as long as it is: the log grows by it.
-func (s *Store) count(v core.Value, updates int) {
+// countWrites adds an instance to the counters. Each update counts as at least one entry, and
+// the instance as at least its own length: the log grows even if the store doesn't, and only a
+// checkpoint lets it be truncated.
+func (s *Store) countWrites(v core.Value, updates int) {
 	if updates == 0 {
 		return
 	}
-	entries, bytes := uint64(max(updates, s.txn.table.entries)), uint64(max(len(v), s.txn.table.bytes))
+	entries, bytes := uint64(max(updates, s.txn.mutable.writtenEntries)), uint64(max(len(v), s.txn.mutable.writtenBytes))
 	c := &s.counters
 	c.entries, c.bytes = c.entries+entries, c.bytes+bytes
-	c.held, c.heldSize = c.held+entries, c.heldSize+bytes
+	c.memtableEntries, c.memtableBytes = c.memtableEntries+entries, c.memtableBytes+bytes
 }
 
-// chainMarkEvery is how many instances lie between two marks of the apply chain,
+// chainDigestEvery is how many instances lie between two digests of the apply chain,
 // if no freeze point comes first.
-const chainMarkEvery = 1024
+const chainDigestEvery = 1024
 
-// maxMarks bounds the marks that wait to be asked for; the newest are kept.
-const maxMarks = 64
+// maxChainDigests bounds the chain digests that the owner hasn't collected; the newest are kept.
+const maxChainDigests = 64
 
-func (s *Store) addMark() {
-	if len(s.marks) >= maxMarks {
-		s.marks = append(s.marks[:0], s.marks[1:]...)
+func (s *Store) recordChainDigest() {
+	if len(s.chainDigests) >= maxChainDigests {
+		s.chainDigests = append(s.chainDigests[:0], s.chainDigests[1:]...)
 	}
-	s.marks = append(s.marks, s.chain.value.mark(s.applied))
+	s.chainDigests = append(s.chainDigests, s.chain.value.digest(s.applied))
 }
 
-// isPoint reports whether the instance just applied is a freeze point.
-func (s *Store) isPoint(v core.Value) bool {
+// isFreezePoint reports whether the instance just applied is a freeze point.
+func (s *Store) isFreezePoint(v core.Value) bool {
 	if v.Kind() == core.KindCheckpoint {
 		_, err := v.Updates()
 		return err == nil
@@ -137,47 +139,47 @@ func (s *Store) isPoint(v core.Value) bool {
 	return s.counters.entries >= s.opts.FreezeEntries || s.counters.bytes >= s.opts.FreezeBytes
 }
 
-// freezePoint ends a stretch of the history, which is the same on every node. A
-// node that still writes the frozen table skips the point, and lets the active one
-// grow.
-func (s *Store) freezePoint() {
+// onFreezePoint restarts the counters and freezes the mutable memtable. A node that is still
+// writing the immutable memtable skips the freeze, but restarts the counters too, so that its
+// next freeze point is that of all other nodes.
+func (s *Store) onFreezePoint() {
 	s.counters.entries, s.counters.bytes = 0, 0
-	s.addMark()
-	if b := s.base.p.Load(); b.root != nil && b.frozen == nil {
+	s.recordChainDigest()
+	if b := s.base.p.Load(); b.root != nil && b.immutable == nil {
 		s.freeze(true)
 	}
 }
 
-// freeze makes the active table the frozen one. The owner may put another tree
-// into the base meanwhile, with the same content; nobody else freezes.
+// freeze turns the mutable memtable into the immutable one; there must be none yet. The swap is
+// retried because the owner may publish another tree with the same content meanwhile.
 func (s *Store) freeze(point bool) {
-	f := &frozen{layer: s.txn.table.layer, applied: s.applied, held: s.counters.held, heldSize: s.counters.heldSize,
-		meta: meta{point: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes, setting: s.Setting()}}
-	s.txn.table.renew()
-	s.counters.held, s.counters.heldSize, s.counters.looked = 0, 0, 0
+	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, writtenEntries: s.counters.memtableEntries, writtenBytes: s.counters.memtableBytes,
+		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes, setting: s.Setting()}}
+	s.txn.mutable.reset()
+	s.counters.memtableEntries, s.counters.memtableBytes, s.counters.entriesAtSpaceCheck = 0, 0, 0
 	for {
 		b := s.base.p.Load()
-		if s.base.p.CompareAndSwap(b, &base{frozen: f, root: b.root, file: b.file}) {
+		if s.base.p.CompareAndSwap(b, &base{immutable: imm, root: b.root, file: b.file}) {
 			return
 		}
 	}
 }
 
-// roomEvery is how many entries are written between two looks at the disk.
-const roomEvery = 1024
+// spaceCheckEvery is how many entries are written between two checks of the free disk space.
+const spaceCheckEvery = 1024
 
-// watchRoom freezes a table while there is still room for its checkpoint, and for
-// another one: the pages that the first frees can be used two checkpoints later. Deletes
-// take room as well, a page each at worst, and are what makes room on a full disk.
-func (s *Store) watchRoom() {
+// freezeIfSpaceLow freezes early, while the disk still has space for this checkpoint and one
+// more: freed pages can be reused only two checkpoints later. A delete needs space too, a page
+// at worst, so without this the deletes that should relieve a full disk could never be written.
+func (s *Store) freezeIfSpaceLow() {
 	b, c := s.base.p.Load(), &s.counters
-	if b.root == nil || c.held < c.looked+roomEvery {
+	if b.root == nil || c.memtableEntries < c.entriesAtSpaceCheck+spaceCheckEvery {
 		return
 	}
-	c.looked = c.held
+	c.entriesAtSpaceCheck = c.memtableEntries
 	free, err := s.opts.Disk.Free()
-	s.tight = err == nil && 2*uint64(needOf(b.root.FileBytes(), &s.txn.table.layer, c.heldSize)) > free
-	if s.tight && b.frozen == nil {
+	s.spaceLow = err == nil && 2*uint64(checkpointSpace(b.root.FileBytes(), &s.txn.mutable.memtable, c.memtableBytes)) > free
+	if s.spaceLow && b.immutable == nil {
 		s.freeze(false)
 	}
 }
@@ -185,7 +187,7 @@ func (s *Store) watchRoom() {
 // Applied implements core.StateMachine.
 func (s *Store) Applied() core.Instance { return s.applied }
 
-// Chain returns the apply chain after the last Apply. Not during Apply.
+// Chain returns the apply chain after the last Apply. It must not be called during Apply.
 func (s *Store) Chain() Chain { return s.chain.value }
 
 // Setting implements core.StateMachine.
@@ -198,7 +200,7 @@ func (s *Store) Setting() []byte {
 
 // View implements core.StateMachine; it is a *View.
 func (s *Store) View() core.View {
-	v := &View{table: s.txn.table.publish(), base: s.base.acquire(), applied: s.applied, chain: s.chain.value, failed: &s.failedReads}
-	v.count.Store(1)
+	v := &View{memtable: s.txn.mutable.publish(), base: s.base.acquire(), applied: s.applied, chain: s.chain.value, failedReads: &s.failedReads}
+	v.refs.Store(1)
 	return v
 }

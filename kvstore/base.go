@@ -8,39 +8,40 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// base is what lies below the active table: the frozen table, if there is one,
+// base is what lies below the mutable memtable: the immutable memtable, if there is one,
 // over the tree of the newest checkpoint. It never changes; when a checkpoint is
 // done, a base with the same content takes its place.
 type base struct {
-	frozen *frozen    // nil: none
-	root   *tree.Root // nil: a store in memory only
-	file   *file
+	immutable *immutableMemtable // nil: none
+	root      *tree.Root         // nil: a store in memory only
+	file      *file
 }
 
-// frozen is a memory table that a checkpoint writes, with what else is in the
-// state at its instance.
-type frozen struct {
-	layer
+// immutableMemtable is a memtable that is waiting for its checkpoint or being written by it,
+// together with the rest of the state after instance applied.
+type immutableMemtable struct {
+	memtable
 	applied core.Instance
 	meta    meta
 
-	held, heldSize uint64 // entries and bytes written to it
+	writtenEntries, writtenBytes uint64 // entries and bytes written to it
 
-	gains  sums[cell]     // of the cells; the apply job's
-	hidden sums[clearing] // keys below that the cleared prefixes hide; the apply job's
+	netKeySums    rangeSums[entry]           // sums of entry.netKeys; only the apply job uses them
+	hiddenKeySums rangeSums[prefixTombstone] // sums of hiddenKeys; only the apply job uses them
 
-	written atomic.Uint32       // how far its checkpoint is, of tableParts
-	gain    atomic.Pointer[int] // once somebody asked
+	progress     atomic.Uint32       // how much its checkpoint has written, from 0 to progressScale
+	netKeysCache atomic.Pointer[int] // nil until cachedNetKeys has succeeded
 }
 
-// file is an open tree, and how many views are on it: one that was replaced by a
-// snapshot is closed when none is left.
+// file is an open store file with a count of its readers. A file that a snapshot has replaced is
+// closed when the count is zero.
 type file struct {
 	tree  *tree.Tree
 	views atomic.Int64
 }
 
-// retain adds a user to the base; false if it is no longer the newest, and gone.
+// retain adds a reference to the base's tree. It fails if the tree has been replaced and its
+// last reference released.
 func (b *base) retain() bool {
 	if b.root == nil {
 		return true
@@ -61,12 +62,12 @@ func (b *base) release() {
 	b.file.views.Add(-1)
 }
 
-// basePair is where a base is published: the job that applies freezes, the owner
-// puts trees in place, both by compare-and-swap.
-type basePair struct{ p atomic.Pointer[base] }
+// atomicBase publishes the current base. The apply job adds the immutable memtable and the owner
+// replaces the tree, both by compare-and-swap, so neither waits for the other.
+type atomicBase struct{ p atomic.Pointer[base] }
 
 // acquire returns the present base, retained.
-func (p *basePair) acquire() *base {
+func (p *atomicBase) acquire() *base {
 	for {
 		if b := p.p.Load(); b.retain() {
 			return b
@@ -75,57 +76,57 @@ func (p *basePair) acquire() *base {
 }
 
 // empty reports that nothing is visible.
-func (b *base) empty() bool { return b.frozen == nil && (b.root == nil || b.root.Keys() == 0) }
+func (b *base) empty() bool { return b.immutable == nil && (b.root == nil || b.root.Keys() == 0) }
 
-// keys returns how many keys are visible.
-func (b *base) keys() (int, error) {
+// keyCount returns how many keys are visible.
+func (b *base) keyCount() (int, error) {
 	n := 0
 	if b.root != nil {
 		n = int(b.root.Keys())
 	}
-	if b.frozen == nil {
+	if b.immutable == nil {
 		return n, nil
 	}
-	gain, err := b.frozen.gained(b.finderBelow())
-	return n + gain, err
+	net, err := b.immutable.cachedNetKeys(b.treeLookup())
+	return n + net, err
 }
 
-// bounds returns between which numbers that of the keys lies, without a look at any
-// page: they are the same unless sets left open what they replaced.
-func (b *base) bounds() (least, most int) {
+// keyCountBounds bounds the number of visible keys without reading a page. The bounds are equal
+// unless the immutable memtable has unresolved entries.
+func (b *base) keyCountBounds() (lo, hi int) {
 	if b.root != nil {
-		least = int(b.root.Keys())
+		lo = int(b.root.Keys())
 	}
-	f := b.frozen
-	if f == nil {
-		return least, least
+	imm := b.immutable
+	if imm == nil {
+		return lo, lo
 	}
-	if n := f.gain.Load(); n != nil {
-		return least + *n, least + *n
+	if n := imm.netKeysCache.Load(); n != nil {
+		return lo + *n, lo + *n
 	}
-	return least + f.delta, least + f.delta + f.open
+	return lo + imm.keyDelta, lo + imm.keyDelta + imm.unresolved
 }
 
-// finder says which keys are visible, for callers that ask for many in ascending order: it
-// keeps the pages on its way.
-func (b *base) finder() lookup {
-	below := b.finderBelow()
+// ascendingLookup returns a lookup in the base that is fast for ascending keys: it keeps the
+// pages on the path to the last key.
+func (b *base) ascendingLookup() lookup {
+	below := b.treeLookup()
 	return func(key string) (bool, error) {
-		if visible, known := b.frozen.says(key); known {
+		if visible, known := b.immutable.visibility(key); known {
 			return visible, nil
 		}
 		return below(key)
 	}
 }
 
-// finderBelow is finder for what lies below the frozen table.
-func (b *base) finderBelow() lookup {
+// treeLookup is like ascendingLookup, but ignores the immutable memtable.
+func (b *base) treeLookup() lookup {
 	if b.root == nil {
 		return func(string) (bool, error) { return false, nil }
 	}
 	var c *tree.Cursor
 	return func(key string) (bool, error) {
-		if c == nil { // mostly nobody asks
+		if c == nil { // most lookups are never called
 			c = b.root.Cursor()
 		}
 		found := c.SeekGE(key) && string(c.Key()) == key
@@ -133,52 +134,53 @@ func (b *base) finderBelow() lookup {
 	}
 }
 
-// says reports whether a key is visible, if the table, which may be none, knows.
-func (f *frozen) says(key string) (visible, known bool) {
-	if f == nil {
+// visibility reports whether a key is visible. If known is false the tree decides. The receiver
+// may be nil.
+func (m *immutableMemtable) visibility(key string) (visible, known bool) {
+	if m == nil {
 		return false, false
 	}
-	if c, ok := f.cells.Get(key); ok {
-		return !c.deleted(), true
+	if e, ok := m.entries.Get(key); ok {
+		return !e.deleted(), true
 	}
-	return false, f.covers(key)
+	return false, m.covers(key)
 }
 
-// count returns how many keys with the prefix are visible, if so many are below.
-func (f *frozen) count(prefix string, keys int, below lookup) (int, error) {
-	if f.covers(prefix) {
+// count returns how many keys with the prefix are visible, given that the tree has keys of them.
+func (m *immutableMemtable) count(prefix string, keys int, below lookup) (int, error) {
+	if m.covers(prefix) {
 		keys = 0
 	} else {
-		keys -= f.hidden.prefix(&f.cleared, prefix, func(_ string, c clearing) int { return c.below })
+		keys -= m.hiddenKeySums.prefix(&m.cleared, prefix, func(_ string, e prefixTombstone) int { return e.hiddenKeys })
 	}
 	var failed error
-	gain := f.gains.prefix(&f.cells, prefix, func(key string, c cell) int {
-		n, err := c.gain(key, below)
+	net := m.netKeySums.prefix(&m.entries, prefix, func(key string, e entry) int {
+		n, err := e.netKeys(key, below)
 		failed = cmp.Or(failed, err)
 		return n
 	})
-	return keys + gain, failed
+	return keys + net, failed
 }
 
-// gained is the table's gain. It is found out once.
-func (f *frozen) gained(below lookup) (int, error) {
-	if n := f.gain.Load(); n != nil {
+// cachedNetKeys returns netKeys, and keeps the result for later calls.
+func (m *immutableMemtable) cachedNetKeys(below lookup) (int, error) {
+	if n := m.netKeysCache.Load(); n != nil {
 		return *n, nil
 	}
-	n, err := f.layer.gain(below)
+	n, err := m.memtable.netKeys(below)
 	if err == nil {
-		f.gain.Store(&n)
+		m.netKeysCache.Store(&n)
 	}
 	return n, err
 }
 
 // find returns the value of a key.
 func (b *base) find(key string) (v tree.Value, found bool, err error) {
-	if f := b.frozen; f != nil {
-		if c, ok := f.cells.Get(key); ok {
-			return tree.ValueOf(f.values.of(c)), !c.deleted(), nil
+	if imm := b.immutable; imm != nil {
+		if e, ok := imm.entries.Get(key); ok {
+			return tree.ValueOf(imm.values.of(e)), !e.deleted(), nil
 		}
-		if f.covers(key) {
+		if imm.covers(key) {
 			return tree.Value{}, false, nil
 		}
 	}
@@ -190,7 +192,7 @@ func (b *base) find(key string) (v tree.Value, found bool, err error) {
 
 // has reports whether a key is visible.
 func (b *base) has(key string) (bool, error) {
-	if visible, known := b.frozen.says(key); known || b.root == nil {
+	if visible, known := b.immutable.visibility(key); known || b.root == nil {
 		return visible, nil
 	}
 	return b.root.Has(key)
@@ -207,10 +209,10 @@ func (b *base) count(prefix string) (int, error) {
 		}
 		n = int(keys)
 	}
-	if b.frozen == nil {
+	if b.immutable == nil {
 		return n, nil
 	}
-	return b.frozen.count(prefix, n, b.finderBelow())
+	return b.immutable.count(prefix, n, b.treeLookup())
 }
 
 // prefixEnd returns the first key above all that have the prefix; none if there

@@ -23,7 +23,7 @@ func BenchmarkApply(b *testing.B) {
 }
 
 // BenchmarkApplyOverTree sets random ones of 1,000,000 keys, all in the tree and few
-// in the table: each costs a lookup below. Checkpoints are not measured.
+// in the memtable: each costs a lookup below. Checkpoints are not measured.
 func BenchmarkApplyOverTree(b *testing.B) {
 	const keys, batch = 1_000_000, 100
 	cache := tree.NewCache(256 << 20)
@@ -59,7 +59,7 @@ func BenchmarkApplyOverTree(b *testing.B) {
 	}
 }
 
-// BenchmarkRange reads 1,000 entries of a tree of 300,000, under tables with a
+// BenchmarkRange reads 1,000 entries of a tree of 300,000, under memtables with a
 // tenth as many.
 func BenchmarkRange(b *testing.B) {
 	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 40, FreezeBytes: 1 << 40, Cache: tree.NewCache(128 << 20)})

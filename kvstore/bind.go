@@ -13,18 +13,18 @@ var ErrForeign = errors.New("kvstore: the store belongs to another log directory
 // Owner implements core.StateMachine.
 func (s *Store) Owner() core.Incarnation { return s.owner.incarnation }
 
-// Keep implements core.StateMachine. An empty state is that of every cluster.
+// Keep implements core.StateMachine. An empty state is accepted for any cluster.
 func (s *Store) Keep(cluster core.Incarnation) error {
 	o := &s.owner
 	setting, _ := core.DecodeSetting(s.Setting()) // one that can't be read names no cluster
 	own := setting.Members.Cluster
 	switch {
 	case o.incarnation.IsZero(), own.IsZero() && s.applied > 0:
-		return s.foreign()
+		return s.foreignError()
 	case !own.IsZero() && !cluster.IsZero() && own != cluster:
 		return fmt.Errorf("%w: %s is of cluster_incarnation %v, and the log of %v; mount the right disks, or move away the one that doesn't belong here", ErrForeign, s.opts.Path, own, cluster)
 	}
-	o.kept = true
+	o.mayRebind = true
 	return o.file.tree.Settle()
 }
 
@@ -32,8 +32,8 @@ func (s *Store) Keep(cluster core.Incarnation) error {
 // from its next checkpoint on.
 func (s *Store) Bind(incarnation core.Incarnation) error {
 	o := &s.owner
-	if o.file != nil && o.incarnation != incarnation && !o.kept {
-		return s.foreign()
+	if o.file != nil && o.incarnation != incarnation && !o.mayRebind {
+		return s.foreignError()
 	}
 	o.incarnation = incarnation
 	if o.file == nil && s.opts.Disk != nil {
@@ -42,8 +42,8 @@ func (s *Store) Bind(incarnation core.Incarnation) error {
 	return nil
 }
 
-// foreign says what to do about a store that can't be used with this log.
-func (s *Store) foreign() error {
+// foreignError says what to do about a store that can't be used with this log.
+func (s *Store) foreignError() error {
 	if s.owner.incarnation.IsZero() {
 		return fmt.Errorf("%s is a backup: move it away, start the node without it, and load its entries into the cluster (arakoon load FILE); %w", s.opts.Path, ErrForeign)
 	}

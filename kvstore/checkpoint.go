@@ -11,50 +11,50 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// checkpoint is one that is being written.
+// checkpoint is the checkpoint in progress.
 type checkpoint struct {
-	tree   *tree.Checkpoint
-	frozen *frozen // nil: one of upkeep, which changes nothing but pages
+	tree      *tree.Checkpoint
+	immutable *immutableMemtable // nil for upkeep, which frees and moves pages but changes no key
 }
 
-// slice is a piece of the running checkpoint.
+// slice is a bounded part of the work of the running checkpoint.
 type slice struct {
 	tree *tree.Checkpoint
-	err  error // tree.Finish gives it
+	err  error // not nil ends the checkpoint; Tree.Finish returns the error
 }
 
 // Run implements core.Slice.
 func (s *slice) Run() { s.err = s.tree.Run() }
 
-// changes shows a frozen table to the tree.
-type changes struct{ *layer }
+// changes adapts the immutable memtable to tree.Changes.
+type changes struct{ *memtable }
 
 // Cleared implements tree.Changes.
 func (c changes) Cleared() []tree.Range {
 	var ranges []tree.Range
-	c.cleared.Scan(func(prefix string, _ clearing) bool {
-		ranges = append(ranges, tree.Range{Lo: prefix, Hi: upTo(prefix)})
+	c.cleared.Scan(func(prefix string, _ prefixTombstone) bool {
+		ranges = append(ranges, tree.Range{Lo: prefix, Hi: prefixBound(prefix)})
 		return true
 	})
 	return ranges
 }
 
-// upTo is the upper bound of the keys with a prefix.
-func upTo(prefix string) tree.Bound {
+// prefixBound is the upper bound of the keys with a prefix.
+func prefixBound(prefix string) tree.Bound {
 	end, some := prefixEnd(prefix)
 	return tree.Bound{Key: end, Some: some}
 }
 
 // Edits implements tree.Changes.
-func (c changes) Edits() tree.Edits { return &edits{iter: c.cells.Iter(), values: c.values} }
+func (c changes) Edits() tree.Edits { return &edits{iter: c.entries.Iter(), values: c.values} }
 
 // Len implements tree.Changes.
-func (c changes) Len() int { return c.cells.Len() }
+func (c changes) Len() int { return c.entries.Len() }
 
-// edits walks over the cells.
+// edits walks over the entries.
 type edits struct {
-	iter   btree.MapIter[string, cell]
-	values values
+	iter   btree.MapIter[string, entry]
+	values valueBlocks
 	ended  bool
 }
 
@@ -68,31 +68,31 @@ func (e *edits) Next() (tree.Edit, bool) {
 	return tree.Edit{Key: e.iter.Key(), Value: e.values.of(c), Deleted: c.deleted()}, true
 }
 
-// Full implements core.StateMachine: the active table has grown further than the
-// frozen one is written. From half of its freeze point on it may grow as the
-// checkpoint proceeds, so that a checkpoint that is too slow slows updates down and
-// doesn't stop them; it reaches the point when the frozen table is gone. On a disk with
-// little room one table is written after the other.
+// Full implements core.StateMachine: the mutable memtable is ahead of the checkpoint of the
+// immutable one. It may grow freely to half of its limit, and beyond that in step with the
+// checkpoint's progress. So a slow checkpoint throttles updates instead of stopping them, and
+// ends before the next freeze point. While disk space is low, updates wait for the whole
+// checkpoint.
 func (s *Store) Full() bool {
-	f := s.base.p.Load().frozen
-	if f == nil || s.tight {
-		return f != nil
+	imm := s.base.p.Load().immutable
+	if imm == nil || s.spaceLow {
+		return imm != nil
 	}
-	c, parts := &s.counters, tableParts/2+uint64(f.written.Load())*15/32
-	all := tableParts * s.opts.TablesPerPoint
-	return c.held*all >= s.opts.FreezeEntries*parts || c.heldSize*all >= s.opts.FreezeBytes*parts
+	c, parts := &s.counters, progressScale/2+uint64(imm.progress.Load())*15/32
+	all := progressScale * s.opts.TablesPerPoint
+	return c.memtableEntries*all >= s.opts.FreezeEntries*parts || c.memtableBytes*all >= s.opts.FreezeBytes*parts
 }
 
-// tableParts is into how many parts a table's growth and its writing are divided.
-const tableParts = 1024
+// progressScale is the denominator of the two fractions that Full compares.
+const progressScale = 1024
 
 // Dirty implements core.StateMachine.
 func (s *Store) Dirty() bool { return s.counters.entries > 0 }
 
 // Frozen implements core.StateMachine.
 func (s *Store) Frozen() core.Instance {
-	if f := s.base.p.Load().frozen; f != nil {
-		return f.applied
+	if imm := s.base.p.Load().immutable; imm != nil {
+		return imm.applied
 	}
 	return 0
 }
@@ -100,7 +100,7 @@ func (s *Store) Frozen() core.Instance {
 // Freeze implements core.StateMachine.
 func (s *Store) Freeze() bool {
 	b := s.base.p.Load()
-	if b.root == nil || b.frozen != nil || s.broken != nil {
+	if b.root == nil || b.immutable != nil || s.applyErr != nil {
 		return false
 	}
 	if newest, older := s.Checkpoints(); newest == s.applied && older == s.applied {
@@ -113,87 +113,88 @@ func (s *Store) Freeze() bool {
 // NextSlice implements core.StateMachine.
 func (s *Store) NextSlice(log bool) core.Slice {
 	o := &s.owner
-	if o.file == nil || o.void != nil {
+	if o.file == nil || o.checkpointErr != nil {
 		return nil
 	}
-	if o.out {
+	if o.sliceRunning {
 		panic("kvstore: a slice is out already")
 	}
 	if len(o.retired) > 0 {
 		s.closeRetired() // an error of a file that nobody needs any more
 	}
 	if o.running == nil {
-		s.begin(log)
+		s.beginCheckpoint(log)
 	}
 	if o.running == nil {
 		return nil
 	}
-	o.out = true
+	o.sliceRunning = true
 	return &slice{tree: o.running.tree}
 }
 
-// begin starts a checkpoint, of the frozen table or of the file's pages alone, if
-// there is something to do.
-func (s *Store) begin(log bool) {
+// beginCheckpoint starts a checkpoint of the immutable memtable, if there is one and log says
+// that its instances are durable in the log. Otherwise it starts one of upkeep, if the tree
+// needs that.
+func (s *Store) beginCheckpoint(log bool) {
 	o := &s.owner
-	f := s.base.p.Load().frozen
+	imm := s.base.p.Load().immutable
 	switch {
-	case f != nil && log:
-		m := f.meta
-		m.incarnation, m.marks = o.incarnation, o.points
-		state := tree.Meta{Applied: f.applied, State: m.encode()}
-		o.running = &checkpoint{tree: o.file.tree.Begin(state, changes{&f.layer}), frozen: f}
+	case imm != nil && log:
+		m := imm.meta
+		m.incarnation, m.contentDigests = o.incarnation, o.contentDigests
+		state := tree.Meta{Applied: imm.applied, State: m.encode()}
+		o.running = &checkpoint{tree: o.file.tree.Begin(state, changes{&imm.memtable}), immutable: imm}
 	case o.file.tree.Stats().Upkeep:
 		o.running = &checkpoint{tree: o.file.tree.BeginUpkeep()}
 	}
 }
 
-// FinishSlice implements core.StateMachine. After disk.ErrFull the frozen table is
+// FinishSlice implements core.StateMachine. After disk.ErrFull the immutable memtable is
 // still there, and the next slice begins anew.
 func (s *Store) FinishSlice(done core.Slice) error {
 	o := &s.owner
-	if !o.out {
+	if !o.sliceRunning {
 		panic("kvstore: no slice is out")
 	}
-	o.out = false
+	o.sliceRunning = false
 	c := o.running
-	if c.frozen != nil {
+	if c.immutable != nil {
 		made, all := c.tree.Progress()
-		c.frozen.written.Store(uint32(made * tableParts / max(all, 1)))
+		c.immutable.progress.Store(uint32(made * progressScale / max(all, 1)))
 	}
 	if done.(*slice).err == nil && !c.tree.Done() {
 		return nil
 	}
 	o.running = nil
-	o.written += c.tree.PagesWritten()
+	o.pagesWritten += c.tree.PagesWritten()
 	if err := o.file.tree.Finish(c.tree); err != nil {
 		if !errors.Is(err, disk.ErrFull) {
-			o.void = err
+			o.checkpointErr = err
 		}
-		return s.explained(fmt.Errorf("kvstore: checkpoint of %s: %w", s.opts.Path, err))
+		return s.withRepairAdvice(fmt.Errorf("kvstore: checkpoint of %s: %w", s.opts.Path, err))
 	}
-	s.install(c)
+	s.publishCheckpoint(c)
 	return nil
 }
 
-// install puts the tree of a finished checkpoint into the base. It shows what the
-// frozen table and the old tree showed.
-func (s *Store) install(c *checkpoint) {
+// publishCheckpoint puts the tree of a finished checkpoint into the base, in place of the old
+// tree and of the memtable that was written. The visible content doesn't change.
+func (s *Store) publishCheckpoint(c *checkpoint) {
 	o := &s.owner
 	root := o.file.tree.Root()
-	if c.frozen != nil {
-		o.done++
-		s.notePoint(c.frozen, root)
+	if c.immutable != nil {
+		o.checkpointsDone++
+		s.recordContentDigest(c.immutable, root)
 	}
 	for {
 		b := s.base.p.Load()
-		next := &base{frozen: b.frozen, root: root, file: o.file}
-		if c.frozen != nil {
-			next.frozen = nil
+		next := &base{immutable: b.immutable, root: root, file: o.file}
+		if c.immutable != nil {
+			next.immutable = nil
 		}
-		least, most := b.bounds()
-		if from, to := next.bounds(); from < least || to > most {
-			panic(fmt.Sprintf("kvstore: checkpoint of instance %d has %d to %d keys, not %d to %d", root.Meta().Applied, from, to, least, most))
+		lo, hi := b.keyCountBounds()
+		if from, to := next.keyCountBounds(); from < lo || to > hi {
+			panic(fmt.Sprintf("kvstore: checkpoint of instance %d has %d to %d keys, not %d to %d", root.Meta().Applied, from, to, lo, hi))
 		}
 		if s.base.p.CompareAndSwap(b, next) {
 			b.root.Release()
@@ -202,15 +203,15 @@ func (s *Store) install(c *checkpoint) {
 	}
 }
 
-// notePoint keeps the content mark of a freeze point.
-func (s *Store) notePoint(f *frozen, root *tree.Root) {
-	if !f.meta.point {
+// recordContentDigest keeps the content digest of a freeze point.
+func (s *Store) recordContentDigest(m *immutableMemtable, root *tree.Root) {
+	if !m.meta.atFreezePoint {
 		return
 	}
 	o := &s.owner
-	mark := core.Mark{Instance: f.applied, Kind: core.MarkContent, Sum: contentSum(root.Keys(), root.Sum())}
-	o.points = withMark(o.points, mark)
-	o.news = withMark(o.news, mark)
+	digest := core.Mark{Instance: m.applied, Kind: core.MarkContent, Sum: contentSum(root.Keys(), root.Sum())}
+	o.contentDigests = withDigest(o.contentDigests, digest)
+	o.unreportedDigests = withDigest(o.unreportedDigests, digest)
 }
 
 // Checkpoints implements core.StateMachine.
@@ -226,7 +227,7 @@ func (s *Store) Installed() bool { return s.owner.file != nil && s.owner.file.tr
 
 // Marks implements core.StateMachine.
 func (s *Store) Marks() []core.Mark {
-	marks := append(s.marks, s.owner.news...)
-	s.marks, s.owner.news = nil, nil
-	return marks
+	digests := append(s.chainDigests, s.owner.unreportedDigests...)
+	s.chainDigests, s.owner.unreportedDigests = nil, nil
+	return digests
 }

@@ -25,7 +25,7 @@ func numbered(prefix string, n int) (keys []string) {
 }
 
 // TestFreezePoints_AreTheSameOnAllNodes applies one history on two nodes, of which
-// one is too slow to freeze at each point. Where both did, the marks are the same.
+// one is too slow to freeze at each point. Where both did, the digests are the same.
 func TestFreezePoints_AreTheSameOnAllNodes(t *testing.T) {
 	quick, slow := onDisk(simdisk.NewMem(0), Options{}), onDisk(simdisk.NewMem(0), Options{})
 	marks := func(s *Store, into map[core.Mark]bool) {
@@ -67,7 +67,7 @@ func TestFreezePoints_AreTheSameOnAllNodes(t *testing.T) {
 	require.GreaterOrEqual(t, common, 5)
 	require.Less(t, common, 30)
 	points := quick.Stats().Points
-	require.Len(t, points, keptMarks)
+	require.Len(t, points, keptContentDigests)
 
 	again := onDisk(quick.opts.Disk, Options{})
 	require.Equal(t, points, again.Stats().Points, "they come with the checkpoint")
@@ -75,21 +75,21 @@ func TestFreezePoints_AreTheSameOnAllNodes(t *testing.T) {
 	require.Equal(t, 30, count(one, core.MarkContent), "nothing new")
 }
 
-// TestMarks_EveryThousandInstances gives chain marks between freeze points.
-func TestMarks_EveryThousandInstances(t *testing.T) {
+// TestDigests_EveryThousandInstances gives chain digests between freeze points.
+func TestDigests_EveryThousandInstances(t *testing.T) {
 	s := New(Options{})
-	for range 2*chainMarkEvery + 5 {
+	for range 2*chainDigestEvery + 5 {
 		applyValue(s, core.BarrierValue(core.Ballot{Round: 1}))
 	}
 	marks := s.Marks()
 	require.Len(t, marks, 2)
-	require.EqualValues(t, chainMarkEvery, marks[0].Instance)
+	require.EqualValues(t, chainDigestEvery, marks[0].Instance)
 	require.False(t, s.Dirty(), "nothing was changed: nobody needs a freeze point")
 	require.Empty(t, s.Marks())
 }
 
-// A node with little memory writes its tables sooner. Its freeze points are the others', and
-// what it holds in memory is never more than two of its own tables.
+// A node with little memory writes its memtables sooner. Its freeze points are the others', and
+// what it holds in memory is never more than two of its own memtables.
 func TestTablesPerPoint_TakeLessMemoryAndChangeNoDigest(t *testing.T) {
 	const bytes = 1 << 20
 	content := func(s *Store) (marks []core.Mark) {
@@ -139,7 +139,7 @@ func TestCheckpointEntry_IsAFreezePoint(t *testing.T) {
 	require.EqualValues(t, 0, older)
 	marks := s.Marks()
 	require.Len(t, marks, 2)
-	require.Equal(t, s.Chain().mark(2), marks[0])
+	require.Equal(t, s.Chain().digest(2), marks[0])
 	require.Equal(t, core.MarkContent, marks[1].Kind)
 	keys, sum, err := view(s).Scan()
 	require.NoError(t, err)
@@ -149,8 +149,8 @@ func TestCheckpointEntry_IsAFreezePoint(t *testing.T) {
 	require.Zero(t, s.Frozen(), "what can't be read is no order")
 }
 
-// TestFull_HoldsBackWhatHasNoRoom writes while the frozen table is never written.
-func TestFull_HoldsBackWhatHasNoRoom(t *testing.T) {
+// TestFull_ThrottlesUpdatesDuringACheckpoint writes while the immutable memtable is never written.
+func TestFull_ThrottlesUpdatesDuringACheckpoint(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 100, FreezeBytes: 1 << 30})
 	applySets(s, numbered("a", 100)...)
 	require.EqualValues(t, 1, s.Frozen())
@@ -159,7 +159,7 @@ func TestFull_HoldsBackWhatHasNoRoom(t *testing.T) {
 		applySets(s, numbered(fmt.Sprint(n), 10)...)
 	}
 	require.True(t, s.Full())
-	s.base.p.Load().frozen.written.Store(tableParts / 4)
+	s.base.p.Load().immutable.progress.Store(progressScale / 4)
 	require.False(t, s.Full(), "a quarter is written")
 	applySets(s, numbered("c", 12)...)
 	require.True(t, s.Full(), "and a quarter of the other half is taken")
@@ -317,9 +317,9 @@ func TestCheckpoints_UsePagesAgain(t *testing.T) {
 	require.Zero(t, s.owner.file.views.Load())
 }
 
-// TestVacuum_FromSoManyFreePagesOn deletes most of a small store: only where few free
+// TestVacuum_BeginsAtItsThreshold deletes most of a small store: only where few free
 // pages are worth the trouble is its file made smaller, also after a restart.
-func TestVacuum_FromSoManyFreePagesOn(t *testing.T) {
+func TestVacuum_BeginsAtItsThreshold(t *testing.T) {
 	for pages, shrinks := range map[int]bool{0: false, 8: true} { // each on its own: the order can't matter
 		d := simdisk.NewMem(0)
 		opts := Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 30, VacuumPages: pages}
@@ -359,9 +359,9 @@ func TestVacuum_EndsByItself(t *testing.T) {
 	}
 }
 
-// TestVacuum_GoesOnWhenNobodyLooksBack deletes most of a small store under a view, and
+// TestVacuum_ResumesWhenOldViewsAreReleased deletes most of a small store under a view, and
 // then changes nothing more: the file shrinks all the same when the view is gone.
-func TestVacuum_GoesOnWhenNobodyLooksBack(t *testing.T) {
+func TestVacuum_ResumesWhenOldViewsAreReleased(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 30, VacuumPages: 8})
 	applySets(s, numbered("a", 2000)...)
 	require.True(t, s.Freeze())
@@ -404,9 +404,9 @@ func TestVacuum_WaitsForViews(t *testing.T) {
 	require.Equal(t, 25_000, keyCount(view(s)))
 }
 
-// TestDamage_IsSaidNotServed flips a bit in each page of the file in turn. What is
+// TestDamage_IsReportedNotServed flips a bit in each page of the file in turn. What is
 // read then is what was written, or an error.
-func TestDamage_IsSaidNotServed(t *testing.T) {
+func TestDamage_IsReportedNotServed(t *testing.T) {
 	d := simdisk.NewMem(0)
 	opts := Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 30}
 	s := onDisk(d, opts)

@@ -46,7 +46,7 @@ func TestSequence_StepsDontReadLargeValues(t *testing.T) {
 	}
 	u.Updates = append(u.Updates, command.Replace{Key: "big", Wanted: command.Some([]byte("new"))})
 	v := core.EncodeBatch([][]byte{command.Encode(u)})
-	took := allocated(func() { require.Equal(t, []any{ok}, applyValue(s, v)) })
+	took := allocated(func() { require.Equal(t, []any{okResult}, applyValue(s, v)) })
 	require.Less(t, took, uint64(10*large), "bytes allocated by %d steps on a value of %d", len(u.Updates), large)
 }
 
@@ -65,7 +65,7 @@ func TestSequence_StepsDontReadLongKeys(t *testing.T) {
 		u.Updates = append(u.Updates, command.Assert{Key: same + fmt.Sprint(i)})
 	}
 	v := core.EncodeBatch([][]byte{command.Encode(u)})
-	took := allocated(func() { require.Equal(t, []any{ok}, applyValue(s, v)) })
+	took := allocated(func() { require.Equal(t, []any{okResult}, applyValue(s, v)) })
 	require.Less(t, took, uint64(100*large), "bytes allocated by %d steps beside keys of %d", len(u.Updates), large)
 }
 
@@ -118,7 +118,7 @@ func TestCost_OfStepsOnManyKeys(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 40})
 			for _, u := range updates {
-				require.Equal(t, []any{ok}, applyValue(s, core.EncodeBatch([][]byte{command.Encode(u)})))
+				require.Equal(t, []any{okResult}, applyValue(s, core.EncodeBatch([][]byte{command.Encode(u)})))
 				s.Freeze()
 			}
 		})
@@ -136,7 +136,7 @@ func TestCost_OfPrefixesThatAreDeletedAgainAndAgain(t *testing.T) {
 	require.True(t, s.Freeze(), "the table of deleted keys")
 	again := [][]byte{command.Encode(setOne("")), command.Encode(clearAll(""))}
 	for range n {
-		require.Equal(t, []any{ok, command.Result{Count: 1}}, applyValue(s, core.EncodeBatch(again)))
+		require.Equal(t, []any{okResult, command.Result{Count: 1}}, applyValue(s, core.EncodeBatch(again)))
 	}
 }
 
@@ -196,7 +196,7 @@ func TestChain_OfLargeValues(t *testing.T) {
 }
 
 // Results that nobody waits for are not made.
-func TestApply_MakesNoResultsForNobody(t *testing.T) {
+func TestApply_BuildsNoUnwantedResults(t *testing.T) {
 	s := withLarge(t)
 	results, err := s.Apply(s.Applied()+1, core.EncodeBatch([][]byte{command.Encode(command.TestAndSet{Key: "big"})}), false)
 	require.NoError(t, err)
@@ -205,7 +205,7 @@ func TestApply_MakesNoResultsForNobody(t *testing.T) {
 }
 
 // What has no room is not read: a short query may name a large value many times.
-func TestQueryWithin_ReadsOnlyWhatHasRoom(t *testing.T) {
+func TestQueryWithin_ReadsOnlyWhatIsReserved(t *testing.T) {
 	s := withLarge(t)
 	v := view(s)
 	defer v.Release()
@@ -233,7 +233,7 @@ func TestQueryWithin_ReadsOnlyWhatHasRoom(t *testing.T) {
 }
 
 // A query that passes many entries says so, also if none of them is in its answer.
-func TestQueryWithin_TellsOfLongWalks(t *testing.T) {
+func TestQueryWithin_ReportsLongWalks(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 40})
 	apply(s, [][]byte{command.Encode(keysOf(10*LongWalk, setKey))})
 	s.Freeze()

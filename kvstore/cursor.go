@@ -3,40 +3,41 @@ package kvstore
 import (
 	"github.com/tidwall/btree"
 
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// cursor walks over the visible entries of a table and what lies below it, in
-// order of the keys, up or down. It merges up to four sources: what a sequence wrote so
-// far, the table, the frozen table and the tree. For each key the uppermost source counts; a source
-// skips what a table above it has cleared, whole ranges at once.
+// cursor is a merging iterator over the visible keys, ascending or descending. It has up to four
+// inputs, newest first: the write set of a sequence, the mutable memtable, the immutable
+// memtable and the tree. For each key the newest input wins. An input seeks past the ranges that
+// the prefix tombstones of a newer one hide.
 type cursor struct {
-	tables [3]tableCursor // from the top
-	n      int            // tables in use
-	tree   treeCursor
-	down   bool
-	at     int                  // the source that stands on the present entry: n is the tree, -1 none
-	bare   *spans               // of the state that it walks over, for walks up; nil: nobody keeps them
-	room   func(bytes int) bool // called with Passing for each LongWalk entries that it passes; nil: nobody minds
+	memtables     [3]memtableCursor // newest first
+	memtableCount int               // how many of memtables are in use
+	tree          treeCursor
+	descending    bool
+	current       int                  // the input that has the current key; memtableCount: the tree; -1: none
+	knownEmpty    *emptyRanges         // used and extended by ascending walks; may be nil
+	reserve       func(bytes int) bool // called with Passing after each LongWalk skipped entries; may be nil
 }
 
-// tableCursor is a place in a memory table.
-type tableCursor struct {
-	layer *layer
-	iter  btree.MapIter[string, cell]
-	ok    bool
-	key   string
-	cell  cell
+// memtableCursor is a place in a memtable.
+type memtableCursor struct {
+	memtable *memtable
+	iter     btree.MapIter[string, entry]
+	ok       bool
+	key      string
+	entry    entry
 }
 
-// newCursor returns a cursor over layers, from the top, and the base. It stands nowhere.
-func newCursor(b *base, layers ...*layer) cursor {
-	c := cursor{at: -1}
-	for _, l := range layers {
-		c.add(l)
+// newCursor returns an unpositioned cursor over memtables, newest first, and the base.
+func newCursor(b *base, memtables ...*memtable) cursor {
+	c := cursor{current: -1}
+	for _, l := range memtables {
+		c.addMemtable(l)
 	}
-	if b.frozen != nil {
-		c.add(&b.frozen.layer)
+	if b.immutable != nil {
+		c.addMemtable(&b.immutable.memtable)
 	}
 	if b.root != nil {
 		c.tree.c = b.root.Cursor()
@@ -44,10 +45,10 @@ func newCursor(b *base, layers ...*layer) cursor {
 	return c
 }
 
-func (c *cursor) add(l *layer) {
-	if !l.empty() {
-		c.tables[c.n] = tableCursor{layer: l, iter: l.cells.Iter()}
-		c.n++
+func (c *cursor) addMemtable(m *memtable) {
+	if !m.empty() {
+		c.memtables[c.memtableCount] = memtableCursor{memtable: m, iter: m.entries.Iter()}
+		c.memtableCount++
 	}
 }
 
@@ -59,96 +60,97 @@ func (c *cursor) err() error {
 	return c.tree.c.Err()
 }
 
-func (c *cursor) valid() bool { return c.at >= 0 }
+func (c *cursor) valid() bool { return c.current >= 0 }
 
 func (c *cursor) key() string {
-	if c.at < c.n {
-		return c.tables[c.at].key
+	if c.current < c.memtableCount {
+		return c.memtables[c.current].key
 	}
-	return c.tree.copies.key(c.tree.key)
+	return c.tree.copies.copyKey(c.tree.key)
 }
 
-// find returns the present entry's value, which nobody may change.
-func (c *cursor) find() tree.Value {
-	if c.at < c.n {
-		t := &c.tables[c.at]
-		return tree.ValueOf(t.layer.values.of(t.cell))
+// value returns the present entry's value, which nobody may change.
+func (c *cursor) value() tree.Value {
+	if c.current < c.memtableCount {
+		t := &c.memtables[c.current]
+		return tree.ValueOf(t.memtable.values.of(t.entry))
 	}
-	return c.tree.find()
+	return c.tree.value()
 }
 
 // seek goes to the first key at or above key, to walk up.
 func (c *cursor) seek(key string) {
-	c.down = false
-	for i := range c.n {
-		c.tables[i].seek(key)
+	c.descending = false
+	for i := range c.memtableCount {
+		c.memtables[i].seek(key)
 	}
 	c.tree.seek(key)
-	c.settle()
+	c.skipInvisible()
 }
 
-// seekBelow goes to the last key below key, or at it if at is set, to walk down.
-func (c *cursor) seekBelow(key string, at bool) {
-	c.down = true
-	for i := range c.n {
-		c.tables[i].seekBelow(key, at)
+// seekBelow goes to the last key below key, or to key itself if inclusive, to walk down.
+func (c *cursor) seekBelow(key string, inclusive bool) {
+	c.descending = true
+	for i := range c.memtableCount {
+		c.memtables[i].seekBelow(key, inclusive)
 	}
-	c.tree.seekBelow(key, at)
-	c.settle()
+	c.tree.seekBelow(key, inclusive)
+	c.skipInvisible()
 }
 
 // last goes to the last key, to walk down.
 func (c *cursor) last() {
-	c.down = true
-	for i := range c.n {
-		t := &c.tables[i]
+	c.descending = true
+	for i := range c.memtableCount {
+		t := &c.memtables[i]
 		t.load(t.iter.Last())
 	}
 	c.tree.last()
-	c.settle()
+	c.skipInvisible()
 }
 
 // next goes to the next entry in the walk's direction.
 func (c *cursor) next() {
-	if c.at < c.n {
-		c.tables[c.at].step(c.down)
+	if c.current < c.memtableCount {
+		c.memtables[c.current].step(c.descending)
 	} else {
-		c.tree.step(c.down)
+		c.tree.step(c.descending)
 	}
-	c.settle()
+	c.skipInvisible()
 }
 
-// settle finds the next visible entry from where the sources stand.
-func (c *cursor) settle() {
-	for passed := 0; !c.stands(); passed++ {
-		if passed == barePatience && c.bare != nil && !c.down {
-			c.settleFar()
+// skipInvisible advances the inputs until the cursor is at a visible key or at the end.
+func (c *cursor) skipInvisible() {
+	for passed := 0; !c.resolveOrSkip(); passed++ {
+		if passed == skipsBeforeCaching && c.knownEmpty != nil && !c.descending {
+			c.skipInvisibleCached()
 			return
 		}
-		if passed%LongWalk == LongWalk-1 && c.room != nil && !c.room(Passing) {
-			c.pass(tree.Bound{}) // the walk ends
+		if passed%LongWalk == LongWalk-1 && c.reserve != nil && !c.reserve(Passing) {
+			c.skipTo(tree.Bound{}) // the walk ends
 		}
 	}
 }
 
-// LongWalk is how many entries a query may pass, or look up, before it says so, with Passing
-// in place of bytes.
+// A query reports long work to its reserve function (see View.QueryWithin): for LongWalk entries
+// that it skips or looks up, it passes Passing in place of a size.
 const (
 	LongWalk = 1000
 	Passing  = -1
 )
 
-// barePatience is how many entries that aren't visible a walk passes before it looks whether
-// somebody has been there, and notes where it was.
-const barePatience = 64
+// skipsBeforeCaching is how many invisible entries a walk skips one by one before it uses
+// emptyRanges.
+const skipsBeforeCaching = 64
 
-// settleFar is settle where much was deleted.
-func (c *cursor) settleFar() {
-	from, some := c.place()
-	for key, more := from, some; more; key, more = c.place() {
-		if end, inside := c.bare.end(key); inside {
-			c.pass(end)
-		} else if c.stands() {
+// skipInvisibleCached continues skipInvisible through a long stretch of deleted keys. It jumps
+// over ranges that are known to be empty, and records the stretch for later walks.
+func (c *cursor) skipInvisibleCached() {
+	from, some := c.peekKey()
+	for key, more := from, some; more; key, more = c.peekKey() {
+		if end, inside := c.knownEmpty.end(key); inside {
+			c.skipTo(end)
+		} else if c.resolveOrSkip() {
 			break
 		}
 	}
@@ -157,28 +159,28 @@ func (c *cursor) settleFar() {
 		to = tree.Below(c.key())
 	}
 	if some && (!to.Some || from < to.Key) {
-		c.bare.add(from, to)
+		c.knownEmpty.add(from, to)
 	}
 }
 
-// place returns the key that comes next, visible or not.
-func (c *cursor) place() (key string, some bool) {
-	switch c.at = c.nearest(); {
-	case c.at < 0:
+// peekKey returns the key that comes next, visible or not.
+func (c *cursor) peekKey() (key string, some bool) {
+	switch c.current = c.nearest(); {
+	case c.current < 0:
 		return "", false
-	case c.at < c.n:
-		return c.tables[c.at].key, true
+	case c.current < c.memtableCount:
+		return c.memtables[c.current].key, true
 	default:
 		return string(c.tree.key), true
 	}
 }
 
-// pass moves all sources up to a bound.
-func (c *cursor) pass(to tree.Bound) {
-	for i := range c.n {
-		c.tables[i].ok = false
+// skipTo moves all inputs up to a bound.
+func (c *cursor) skipTo(to tree.Bound) {
+	for i := range c.memtableCount {
+		c.memtables[i].ok = false
 		if to.Some {
-			c.tables[i].seek(to.Key)
+			c.memtables[i].seek(to.Key)
 		}
 	}
 	c.tree.ok = false
@@ -187,62 +189,61 @@ func (c *cursor) pass(to tree.Bound) {
 	}
 }
 
-// stands reports whether the sources stand where a visible entry is, or at the end. If not,
-// it moves one of them on.
-func (c *cursor) stands() bool {
-	c.at = c.nearest()
-	if c.at < 0 {
+// resolveOrSkip reports whether the cursor is at a visible key or at the end. If not, it skips
+// one tombstone or one hidden range.
+func (c *cursor) resolveOrSkip() bool {
+	c.current = c.nearest()
+	if c.current < 0 {
 		return true
 	}
-	if prefix, hidden := c.hidden(c.at); hidden {
-		c.leave(c.at, prefix)
+	if prefix, hidden := c.hidden(c.current); hidden {
+		c.skipPrefix(c.current, prefix)
 		return false
 	}
-	if c.at == c.n {
+	if c.current == c.memtableCount {
 		return true
 	}
-	t := &c.tables[c.at]
-	c.passBelow(c.at, t.key)
-	if !t.cell.deleted() {
+	t := &c.memtables[c.current]
+	c.skipShadowed(c.current, t.key)
+	if !t.entry.deleted() {
 		return true
 	}
-	t.step(c.down)
+	t.step(c.descending)
 	return false
 }
 
-// nearest returns the source whose key comes first in the walk's direction, the
-// uppermost of equals: n is the tree, -1 none.
+// nearest returns the input whose key comes first in the walk's direction, numbered like
+// cursor.current. Among equal keys the newest input wins.
 func (c *cursor) nearest() int {
 	best := -1
-	for i := range c.n {
-		if t := &c.tables[i]; t.ok && (best < 0 || c.before(t.key, c.tables[best].key)) {
+	for i := range c.memtableCount {
+		if t := &c.memtables[i]; t.ok && (best < 0 || c.before(t.key, c.memtables[best].key)) {
 			best = i
 		}
 	}
-	if c.tree.ok && (best < 0 || c.before(string(c.tree.key), c.tables[best].key)) {
-		best = c.n
+	if c.tree.ok && (best < 0 || c.before(string(c.tree.key), c.memtables[best].key)) {
+		best = c.memtableCount
 	}
 	return best
 }
 
 func (c *cursor) before(a, b string) bool {
-	if c.down {
+	if c.descending {
 		return a > b
 	}
 	return a < b
 }
 
-// hidden reports whether a table above the source has cleared its key, and with
-// what prefix.
-func (c *cursor) hidden(source int) (prefix string, hidden bool) {
-	for i := range source {
-		l := c.tables[i].layer
+// hidden returns the prefix tombstone of a newer memtable that hides the input's key, if any.
+func (c *cursor) hidden(input int) (prefix string, hidden bool) {
+	for i := range input {
+		l := c.memtables[i].memtable
 		if l.cleared.Len() == 0 {
 			continue
 		}
 		var key string
-		if source < c.n {
-			key = c.tables[source].key
+		if input < c.memtableCount {
+			key = c.memtables[input].key
 		} else {
 			key = string(c.tree.key)
 		}
@@ -253,61 +254,215 @@ func (c *cursor) hidden(source int) (prefix string, hidden bool) {
 	return "", false
 }
 
-// leave moves a source past all keys with the prefix.
-func (c *cursor) leave(source int, prefix string) {
+// skipPrefix moves an input past all keys with the prefix.
+func (c *cursor) skipPrefix(input int, prefix string) {
 	end, some := prefixEnd(prefix)
 	switch {
-	case source == c.n && c.down:
+	case input == c.memtableCount && c.descending:
 		c.tree.seekBelow(prefix, false)
-	case source == c.n && some:
+	case input == c.memtableCount && some:
 		c.tree.seek(end)
-	case source == c.n:
+	case input == c.memtableCount:
 		c.tree.ok = false
-	case c.down:
-		c.tables[source].seekBelow(prefix, false)
+	case c.descending:
+		c.memtables[input].seekBelow(prefix, false)
 	case some:
-		c.tables[source].seek(end)
+		c.memtables[input].seek(end)
 	default:
-		c.tables[source].ok = false
+		c.memtables[input].ok = false
 	}
 }
 
-// passBelow moves the sources below one past its key.
-func (c *cursor) passBelow(source int, key string) {
-	for i := source + 1; i < c.n; i++ {
-		if t := &c.tables[i]; t.ok && t.key == key {
-			t.step(c.down)
+// skipShadowed moves all inputs that are older than the given one past key.
+func (c *cursor) skipShadowed(input int, key string) {
+	for i := input + 1; i < c.memtableCount; i++ {
+		if t := &c.memtables[i]; t.ok && t.key == key {
+			t.step(c.descending)
 		}
 	}
 	if c.tree.ok && string(c.tree.key) == key {
-		c.tree.step(c.down)
+		c.tree.step(c.descending)
 	}
 }
 
-func (t *tableCursor) load(ok bool) {
+func (t *memtableCursor) load(ok bool) {
 	if t.ok = ok; ok {
-		t.key, t.cell = t.iter.Key(), t.iter.Value()
+		t.key, t.entry = t.iter.Key(), t.iter.Value()
 	}
 }
 
-func (t *tableCursor) seek(key string) { t.load(t.iter.Seek(key)) }
+func (t *memtableCursor) seek(key string) { t.load(t.iter.Seek(key)) }
 
-func (t *tableCursor) seekBelow(key string, at bool) {
+func (t *memtableCursor) seekBelow(key string, inclusive bool) {
 	if !t.iter.Seek(key) {
 		t.load(t.iter.Last())
 		return
 	}
-	if k := t.iter.Key(); k == key && at {
+	if k := t.iter.Key(); k == key && inclusive {
 		t.load(true)
 		return
 	}
 	t.load(t.iter.Prev())
 }
 
-func (t *tableCursor) step(down bool) {
+func (t *memtableCursor) step(down bool) {
 	if down {
 		t.load(t.iter.Prev())
 	} else {
 		t.load(t.iter.Next())
 	}
+}
+
+// treeCursor is a position in the tree. c is nil if the store has no tree. key is valid until
+// the cursor moves.
+type treeCursor struct {
+	c   *tree.Cursor
+	ok  bool
+	key []byte
+
+	copies slab
+}
+
+func (t *treeCursor) load(ok bool) {
+	if t.ok = ok; ok {
+		t.key = t.c.Key()
+	}
+}
+
+func (t *treeCursor) seek(key string) {
+	if t.c != nil {
+		t.load(t.c.SeekGE(key))
+	}
+}
+
+func (t *treeCursor) seekBelow(key string, inclusive bool) {
+	if t.c == nil {
+		return
+	}
+	if inclusive {
+		key += "\x00" // the first key above it
+	}
+	t.load(t.c.SeekLT(key))
+}
+
+func (t *treeCursor) last() {
+	if t.c != nil {
+		t.load(t.c.Last())
+	}
+}
+
+func (t *treeCursor) step(down bool) {
+	if down {
+		t.load(t.c.Prev())
+	} else {
+		t.load(t.c.Next())
+	}
+}
+
+// value returns the value: a copy, or one that is still to be read.
+func (t *treeCursor) value() tree.Value {
+	v := t.c.Find()
+	if !v.InFile() {
+		b, _ := v.Read() // can't fail: the value is in memory
+		v = tree.ValueOf(t.copies.copyValue(b))
+	}
+	return v
+}
+
+// walkKeys calls fn at each entry within the bounds, in the cursor's direction,
+// until limit of them were seen (limit < 0: all) or fn gives false.
+func walkKeys(c *cursor, inside func(key string) bool, limit int, fn func(key string) bool) error {
+	for c.valid() && limit != 0 {
+		key := c.key()
+		if !inside(key) || !fn(key) {
+			break
+		}
+		if limit--; limit != 0 {
+			c.next()
+		}
+	}
+	return c.err()
+}
+
+// seekFirst goes to the first key inside the lower bound.
+func seekFirst(c *cursor, first command.Bound) {
+	c.seek(first.Key)
+	if c.valid() && !first.Above(c.key()) {
+		c.next()
+	}
+}
+
+// seekLast goes to the last key inside the upper bound.
+func seekLast(c *cursor, high command.Bound) {
+	if high.Some {
+		c.seekBelow(high.Key, high.Inclusive)
+	} else {
+		c.last()
+	}
+}
+
+// visitor receives the entries of a walk: first reserve gets the size, then fn gets the entry,
+// whose value may still be in the file. The walk ends when either returns false.
+type visitor struct {
+	reserve func(bytes int) bool // nil: no limit
+	fn      func(key string, value tree.Value) bool
+}
+
+// readingVisitor returns a visitor that reads each value for fn. It stops at the first error,
+// which it stores in failed.
+func readingVisitor(fn func(key string, value []byte), failed *error) visitor {
+	return visitor{fn: func(key string, stored tree.Value) bool {
+		value, err := stored.Read()
+		if *failed = err; err == nil {
+			fn(key, value)
+		}
+		return err == nil
+	}}
+}
+
+// ascend walks up from first and stops behind last, or after limit entries.
+func ascend(m *memtable, b *base, first, last command.Bound, limit int, r visitor) error {
+	if limit == 0 {
+		return nil
+	}
+	c := newCursor(b, m)
+	c.reserve = r.reserve
+	seekFirst(&c, first)
+	return walkKeys(&c, last.Below, limit, r.boundTo(&c))
+}
+
+// descend walks down from high and stops below low, as ascend does.
+func descend(m *memtable, b *base, high, low command.Bound, limit int, r visitor) error {
+	if limit == 0 {
+		return nil
+	}
+	c := newCursor(b, m)
+	c.reserve = r.reserve
+	seekLast(&c, high)
+	return walkKeys(&c, low.Above, limit, r.boundTo(&c))
+}
+
+// boundTo returns a callback for walkKeys that visits the current entry of c.
+func (r visitor) boundTo(c *cursor) func(string) bool {
+	return func(key string) bool {
+		v := c.value()
+		return (r.reserve == nil || r.reserve(listItemOverhead+len(key)+v.Len())) && r.fn(key, v)
+	}
+}
+
+// ascendKeys walks up as ascend, without reading values.
+func ascendKeys(m *memtable, b *base, first, last command.Bound, limit int, reserve func(int) bool, fn func(string)) error {
+	if limit == 0 {
+		return nil
+	}
+	c := newCursor(b, m)
+	c.reserve = reserve
+	seekFirst(&c, first)
+	return walkKeys(&c, last.Below, limit, func(key string) bool {
+		if !reserve(listItemOverhead + len(key)) {
+			return false
+		}
+		fn(key)
+		return true
+	})
 }

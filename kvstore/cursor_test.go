@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// What a table has cleared is passed at once in every source below it, up and down:
-// the tree and the frozen table, with and without a key behind the prefix.
+// What a memtable has cleared is passed at once in every source below it, up and down:
+// the tree and the immutable memtable, with and without a key behind the prefix.
 func TestCursor_LeavesClearedPrefixesInAllThatLiesBelow(t *testing.T) {
 	for _, prefix := range []string{"p", "\xff"} {
 		s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1000, FreezeBytes: 1 << 20})

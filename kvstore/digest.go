@@ -14,8 +14,7 @@ import (
 // empty content has the zero Digest.
 type Digest = tree.Digest
 
-// contentSum is the sum of a content mark: it covers the digest and the number
-// of the keys.
+// contentSum is the content digest as nodes exchange it: a hash of the number of keys and of d.
 func contentSum(keys uint64, d Digest) [16]byte {
 	b := binary.LittleEndian.AppendUint64(make([]byte, 0, 24), keys)
 	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, d.Hi), d.Lo)
@@ -26,7 +25,8 @@ func contentSum(keys uint64, d Digest) [16]byte {
 // maxScratch is the largest buffer that is kept between uses, in bytes.
 const maxScratch = 64 << 10
 
-// chainBuffer is how much waits to be hashed at once, in bytes: more makes it no faster.
+// chainBuffer is how many bytes are buffered before they are hashed. A larger buffer is no
+// faster.
 const chainBuffer = 8 << 10
 
 // Chain is the apply chain after some instance.
@@ -35,12 +35,12 @@ type Chain [sha256.Size]byte
 // String prints all of it in hex.
 func (c Chain) String() string { return hex.EncodeToString(c[:]) }
 
-// mark is the chain as a mark after instance i.
-func (c Chain) mark(i core.Instance) core.Mark {
+// digest returns the chain after instance i in the form that nodes exchange.
+func (c Chain) digest(i core.Instance) core.Mark {
 	return core.Mark{Instance: i, Kind: core.MarkChain, Sum: [16]byte(c[:16])}
 }
 
-// chain computes the apply chain. Per instance it is SHA-256 of
+// chainHasher computes the apply chain. Per instance it is SHA-256 of
 //
 //	previous chain, instance u64, count u32, then per update
 //	length u32, encoded update, code u32, length u32, message,
@@ -51,15 +51,15 @@ func (c Chain) mark(i core.Instance) core.Mark {
 //
 // From version 2 of the cluster on only the length of a result's value is hashed, not its
 // bytes: a short update may give a large one. The digests of the content cover those.
-type chain struct {
+type chainHasher struct {
 	value Chain
 	hash  hash.Hash
-	buf   []byte // waits to be hashed
+	buf   []byte // bytes that are not hashed yet
 }
 
-func newChain() chain { return chain{hash: sha256.New()} }
+func newChainHasher() chainHasher { return chainHasher{hash: sha256.New()} }
 
-func (c *chain) begin(i core.Instance, updates int) {
+func (c *chainHasher) begin(i core.Instance, updates int) {
 	c.hash.Reset()
 	if c.buf == nil { // many stores are only opened and read
 		c.buf = make([]byte, 0, chainBuffer)
@@ -69,34 +69,35 @@ func (c *chain) begin(i core.Instance, updates int) {
 	c.buf = binary.LittleEndian.AppendUint32(c.buf, uint32(updates))
 }
 
-// add adds an update with its outcome. With whole the chain has the bytes of value, the
-// outcome's.
-func (c *chain) add(update []byte, o *outcome, message string, value []byte, whole bool) {
-	c.bytes(update)
+// hashUpdate hashes an update and its outcome. If whole is set it hashes value, the bytes of the
+// outcome's value; otherwise only their length.
+func (c *chainHasher) hashUpdate(update []byte, o *outcome, message string, value []byte, whole bool) {
+	c.hashBytes(update)
 	c.buf = binary.LittleEndian.AppendUint32(c.buf, uint32(o.Code))
-	c.bytes([]byte(message))
+	c.hashBytes([]byte(message))
 	switch {
 	case !o.some:
 		c.buf = append(c.buf, 0)
 	case whole:
 		c.buf = append(c.buf, 1)
-		c.bytes(value)
+		c.hashBytes(value)
 	default:
 		c.buf = binary.LittleEndian.AppendUint32(append(c.buf, 1), uint32(o.value.Len()))
 	}
 	c.buf = binary.LittleEndian.AppendUint64(c.buf, uint64(o.Count))
 }
 
-// chainedText is the longest text of a failure in the chain before version 2, in bytes.
-const chainedText = 1 << 20
+// maxChainedText is the longest text of a failure in the chain before version 2, in bytes.
+const maxChainedText = 1 << 20
 
-// chainsValues reports whether the chain has the values of a batch's results, and long
-// texts: a batch from before version 2 is chained so on every node, whenever it is replayed.
+// chainsValues reports whether the chain covers the values and long failure texts of a batch's
+// results, as it does before version 2. The batch's own kind decides, not the cluster's present
+// version, so that a replay gives the same chain on every node.
 func chainsValues(batch core.Value) bool { return batch.Kind() == core.KindBatch }
 
-// bytes hashes a length and b; what is too large for the buffer goes past it. The
-// room it leaves is enough for the fixed fields between two calls.
-func (c *chain) bytes(b []byte) {
+// hashBytes hashes the length of b and b. A large b bypasses the buffer. Enough of the buffer
+// stays free for the fixed fields between two calls.
+func (c *chainHasher) hashBytes(b []byte) {
 	c.buf = binary.LittleEndian.AppendUint32(c.buf, uint32(len(b)))
 	if len(c.buf)+len(b)+32 <= cap(c.buf) {
 		c.buf = append(c.buf, b...)
@@ -107,7 +108,7 @@ func (c *chain) bytes(b []byte) {
 	c.buf = c.buf[:0]
 }
 
-func (c *chain) end() {
+func (c *chainHasher) end() {
 	c.hash.Write(c.buf)
 	c.hash.Sum(c.value[:0])
 }

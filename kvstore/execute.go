@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// execute executes an update, or a step of a sequence, which has no use for the values
-// before: nothing reads them.
+// execute executes an update or a step of a sequence. It doesn't return the previous value of a
+// TestAndSet or Replace: steps don't need it, and run handles those at the top level.
 func (t *txn) execute(u command.Update) command.Result {
 	switch u := u.(type) {
 	case command.Set:
@@ -25,7 +25,7 @@ func (t *txn) execute(u command.Update) command.Result {
 		count := t.deletePrefix(u.Prefix)
 		return command.Result{Count: count}
 	case command.Confirm:
-		if !t.holds(u.Key, command.Some(u.Value)) {
+		if !t.hasValue(u.Key, command.Some(u.Value)) {
 			t.set(u.Key, u.Value)
 		}
 	case command.TestAndSet:
@@ -33,7 +33,7 @@ func (t *txn) execute(u command.Update) command.Result {
 	case command.Replace:
 		t.store(u.Key, u.Wanted)
 	case command.Assert:
-		if !t.holds(u.Key, u.Value) {
+		if !t.hasValue(u.Key, u.Value) {
 			return command.Failed(command.CodeAssertionFailed, u.Key)
 		}
 	case command.AssertExists:
@@ -45,7 +45,7 @@ func (t *txn) execute(u command.Update) command.Result {
 	case command.Sequence:
 		return t.sequence(u)
 	case command.UserFunction:
-		return t.call(u)
+		return t.callFunction(u)
 	case command.Nop:
 	default:
 		panic(fmt.Sprintf("kvstore: unknown update %T", u))
@@ -62,7 +62,7 @@ func (t *txn) sequence(s command.Sequence) command.Result {
 	return command.Result{}
 }
 
-// testAndSet returns the value before.
+// testAndSet executes u and returns the key's previous value.
 func (t *txn) testAndSet(u command.TestAndSet) (before tree.Value, some bool) {
 	before, some = t.find(u.Key)
 	if t.equal(&before, some, u.Expected) {
@@ -80,9 +80,9 @@ func (t *txn) store(key string, wanted command.Option) {
 	}
 }
 
-// call runs a user function. It is the one place below the hosts that recovers:
+// callFunction runs a user function. It is the one place below the hosts that recovers:
 // the function is not ours, and a chosen update must not stop a node.
-func (t *txn) call(u command.UserFunction) (result command.Result) {
+func (t *txn) callFunction(u command.UserFunction) (result command.Result) {
 	fn := t.functions[u.Name]
 	if fn == nil {
 		return command.Failed(command.CodeBadInput, command.FunctionNotFound(u.Name))
@@ -112,7 +112,8 @@ func failedCall(err error) command.Result {
 	return command.Failed(command.CodeUserFunctionFailure, err.Error())
 }
 
-// panicText is the same on every node: no addresses.
+// panicText describes a panic without addresses, since the text enters the apply chain and must
+// be the same on every node.
 func panicText(p any) string {
 	switch p := p.(type) {
 	case error:
@@ -133,7 +134,7 @@ func (f *functionTx) Get(key string) command.Option {
 	if !found {
 		return command.None
 	}
-	return command.Some(f.txn.table.read(&v))
+	return command.Some(f.txn.mutable.read(&v))
 }
 
 // Set implements command.Tx.
@@ -148,15 +149,15 @@ func (f *functionTx) Range(first, last command.Bound, limit int) []command.Entry
 		return nil
 	}
 	var entries []command.Entry
-	table := &f.txn.table
-	c := newCursor(table.base, &f.txn.own, &table.layer)
-	startUp(&c, first)
+	mutable := &f.txn.mutable
+	c := newCursor(mutable.base, &f.txn.writeSet, &mutable.memtable)
+	seekFirst(&c, first)
 	var failed error
-	err := walkKeys(&c, last.Below, limit, reads(func(key string, value []byte) {
+	err := walkKeys(&c, last.Below, limit, readingVisitor(func(key string, value []byte) {
 		entries = append(entries, command.Entry{Key: strings.Clone(key), Value: bytes.Clone(value)})
-	}, &failed).at(&c))
+	}, &failed).boundTo(&c))
 	if err = cmp.Or(err, failed); err != nil {
-		table.fail(err)
+		mutable.fail(err)
 	}
 	return entries
 }

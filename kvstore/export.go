@@ -81,16 +81,16 @@ func decodeManifest(b []byte) (manifest, error) {
 
 // export is a checkpoint that is read for a peer.
 type export struct {
-	root   *tree.Root
-	file   *file
-	man    manifest
-	failed *atomic.Uint64 // as a View's
+	root        *tree.Root
+	file        *file
+	manifest    manifest
+	failedReads *atomic.Uint64 // points to Store.failedReads
 }
 
 // Export implements core.StateMachine.
 func (s *Store) Export() core.Export {
 	o := &s.owner
-	if o.file == nil || o.void != nil {
+	if o.file == nil || o.checkpointErr != nil {
 		return nil
 	}
 	root := o.file.tree.Root()
@@ -100,14 +100,14 @@ func (s *Store) Export() core.Export {
 	}
 	m.incarnation = core.Incarnation{}
 	o.file.views.Add(1)
-	return &export{root: root, file: o.file, failed: &s.failedReads, man: manifest{applied: root.Meta().Applied, keys: root.Keys(), sum: root.Sum(), meta: m}}
+	return &export{root: root, file: o.file, failedReads: &s.failedReads, manifest: manifest{applied: root.Meta().Applied, keys: root.Keys(), sum: root.Sum(), meta: m}}
 }
 
 // Instance implements core.Export.
-func (e *export) Instance() core.Instance { return e.man.applied }
+func (e *export) Instance() core.Instance { return e.manifest.applied }
 
 // Manifest implements core.Export.
-func (e *export) Manifest() []byte { return e.man.encode() }
+func (e *export) Manifest() []byte { return e.manifest.encode() }
 
 // Close implements core.Export.
 func (e *export) Close() {
@@ -140,10 +140,10 @@ func (e *export) Read(after []byte, begin bool, limit int) (chunk, last []byte, 
 		at = c.Next()
 	}
 	if err := c.Err(); err != nil {
-		e.failed.Add(1)
+		e.failedReads.Add(1)
 		return nil, nil, false, err
 	}
-	sealChunk(chunk, count)
+	finishChunk(chunk, count)
 	return chunk, last, !at, nil
 }
 
@@ -153,7 +153,8 @@ func appendEntry(chunk, key, value []byte) []byte {
 	return append(append(chunk, key...), value...)
 }
 
-func sealChunk(chunk []byte, count uint32) {
+// finishChunk fills in the chunk's header: count and checksum.
+func finishChunk(chunk []byte, count uint32) {
 	binary.LittleEndian.PutUint32(chunk[4:], count)
 	binary.LittleEndian.PutUint32(chunk, crc32.Checksum(chunk[4:], castagnoli))
 }
@@ -186,8 +187,7 @@ func eachEntry(b []byte, fn func(key string, value []byte) error) error {
 	return nil
 }
 
-// checkChunk says what is wrong with a chunk that comes after the key last, if
-// there is one: nothing in it is taken in then.
+// checkChunk verifies a chunk's format and that its keys ascend, from above last if some is set.
 func checkChunk(b []byte, last string, some bool) error {
 	return eachEntry(b, func(key string, _ []byte) error {
 		if some && key <= last {

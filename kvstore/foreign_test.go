@@ -13,10 +13,10 @@ import (
 )
 
 // Chunks and manifests whose checksums hold, as from a peer with a bug, are refused.
-func TestChunk_EntriesThatCannotBeAreRefused(t *testing.T) {
+func TestChunk_MalformedEntriesAreRefused(t *testing.T) {
 	seal := func(count uint32, entries ...byte) []byte {
 		b := append(make([]byte, chunkHeader), entries...)
-		sealChunk(b, count)
+		finishChunk(b, count)
 		return b
 	}
 	all := func(string, []byte) error { return nil }
@@ -32,7 +32,7 @@ func TestChunk_EntriesThatCannotBeAreRefused(t *testing.T) {
 	require.ErrorIs(t, eachEntry(seal(1, 2, 0, 0, 0, 255, 255, 255, 255, 'k', 'v'), all), errChunk)
 }
 
-func TestManifest_MetaThatCannotBeIsRefused(t *testing.T) {
+func TestManifest_MalformedMetaIsRefused(t *testing.T) {
 	good := (&manifest{applied: 7, meta: meta{}}).encode()
 	spoiled := func(at int, to byte) []byte {
 		b := append([]byte(nil), good...)
@@ -132,13 +132,13 @@ func TestReset_AbandonsARunningCheckpoint(t *testing.T) {
 }
 
 // Marks that nobody asks for don't pile up: the newest stay.
-func TestMarks_TheNewestAreKept(t *testing.T) {
+func TestDigests_TheNewestAreKept(t *testing.T) {
 	s := New(Options{})
-	for range maxMarks + 5 {
+	for range maxChainDigests + 5 {
 		s.applied++
-		s.addMark()
+		s.recordChainDigest()
 	}
-	require.Len(t, s.marks, maxMarks)
-	require.Equal(t, core.Instance(6), s.marks[0].Instance)
-	require.Equal(t, s.applied, s.marks[maxMarks-1].Instance)
+	require.Len(t, s.chainDigests, maxChainDigests)
+	require.Equal(t, core.Instance(6), s.chainDigests[0].Instance)
+	require.Equal(t, s.applied, s.chainDigests[maxChainDigests-1].Instance)
 }

@@ -7,14 +7,14 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// install is a snapshot that is being installed: a second file, built from the
-// entries of a peer's checkpoint, which in the end takes the name of the first.
-type install struct {
-	man     manifest
-	builder *tree.Builder
-	last    string
-	begun   bool
-	done    bool // it is what a restart finds
+// snapshotImport installs a snapshot: it builds a second file from the entries of a peer's
+// checkpoint, and finally renames it over the store file.
+type snapshotImport struct {
+	manifest manifest
+	builder  *tree.Builder
+	lastKey  string
+	begun    bool // lastKey is valid
+	finished bool // the rename is durable: a restart finds the new file
 }
 
 // errMemory is given for what a store in memory can't do.
@@ -34,48 +34,48 @@ func (s *Store) Import(manifest []byte) (core.Import, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &install{man: m, builder: b}, nil
+	return &snapshotImport{manifest: m, builder: b}, nil
 }
 
 // Instance implements core.Import.
-func (i *install) Instance() core.Instance { return i.man.applied }
+func (i *snapshotImport) Instance() core.Instance { return i.manifest.applied }
 
 // After implements core.Import.
-func (i *install) After() (last []byte, begin bool) { return []byte(i.last), !i.begun }
+func (i *snapshotImport) After() (last []byte, begin bool) { return []byte(i.lastKey), !i.begun }
 
-// Add implements core.Import. A chunk is judged as a whole before any of it is
-// taken in.
-func (i *install) Add(chunk []byte) error {
-	if err := checkChunk(chunk, i.last, i.begun); err != nil {
+// Add implements core.Import. It checks the whole chunk first, so a malformed chunk adds
+// nothing.
+func (i *snapshotImport) Add(chunk []byte) error {
+	if err := checkChunk(chunk, i.lastKey, i.begun); err != nil {
 		return err
 	}
 	return eachEntry(chunk, func(key string, value []byte) error {
-		i.last, i.begun = key, true
+		i.lastKey, i.begun = key, true
 		return i.builder.Add(key, value)
 	})
 }
 
 // Finish implements core.Import.
-func (i *install) Finish() error {
-	m := tree.Meta{Applied: i.man.applied, Installed: true, State: i.man.meta.encode()}
-	if err := i.builder.Finish(m, i.man.keys, i.man.sum); err != nil {
+func (i *snapshotImport) Finish() error {
+	m := tree.Meta{Applied: i.manifest.applied, Installed: true, State: i.manifest.meta.encode()}
+	if err := i.builder.Finish(m, i.manifest.keys, i.manifest.sum); err != nil {
 		return err
 	}
-	i.done = true
+	i.finished = true
 	return nil
 }
 
-// Abort implements core.Import. What it can't remove the next Open removes.
-func (i *install) Abort() {
-	if !i.done {
+// Abort implements core.Import. If the partial file can't be removed, the next Open removes it.
+func (i *snapshotImport) Abort() {
+	if !i.finished {
 		_ = i.builder.Abort()
 	}
 }
 
-// Adopt implements core.StateMachine. Views taken before show what they showed.
+// Adopt implements core.StateMachine. Existing views go on reading the old file.
 func (s *Store) Adopt(i core.Import) error {
-	in := i.(*install)
-	if !in.done {
+	in := i.(*snapshotImport)
+	if !in.finished {
 		panic("kvstore: a snapshot is adopted that isn't in place")
 	}
 	t, err := tree.Open(s.opts.Disk, s.opts.Path, s.opts.tree())

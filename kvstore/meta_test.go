@@ -11,16 +11,16 @@ import (
 )
 
 var anyMeta = rapid.Custom(func(t *rapid.T) meta {
-	m := meta{point: rapid.Bool().Draw(t, "point"), entries: rapid.Uint64().Draw(t, "entries"), bytes: rapid.Uint64().Draw(t, "bytes")}
+	m := meta{atFreezePoint: rapid.Bool().Draw(t, "point"), entries: rapid.Uint64().Draw(t, "entries"), bytes: rapid.Uint64().Draw(t, "bytes")}
 	copy(m.incarnation[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "incarnation"))
 	copy(m.chain[:], rapid.SliceOfN(rapid.Byte(), 32, 32).Draw(t, "chain"))
 	if rapid.Bool().Draw(t, "setting there") {
-		m.setting = rapid.SliceOfN(rapid.Byte(), 0, core.MaxSettingBytes-keptMarks*metaBytesOfMark).Draw(t, "setting")
+		m.setting = rapid.SliceOfN(rapid.Byte(), 0, core.MaxSettingBytes-keptContentDigests*metaDigestBytes).Draw(t, "setting")
 	}
-	for range rapid.IntRange(0, keptMarks).Draw(t, "marks") {
+	for range rapid.IntRange(0, keptContentDigests).Draw(t, "marks") {
 		mark := core.Mark{Instance: core.Instance(rapid.Uint64().Draw(t, "instance")), Kind: core.MarkContent}
 		copy(mark.Sum[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "sum"))
-		m.marks = append(m.marks, mark)
+		m.contentDigests = append(m.contentDigests, mark)
 	}
 	return m
 })
@@ -41,26 +41,26 @@ func TestMeta_RoundTrips(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, man, back)
 	})
-	largest := meta{setting: make([]byte, core.MaxSettingBytes), marks: make([]core.Mark, keptMarks)}
-	largest.marks[keptMarks-1].Instance = 7
+	largest := meta{setting: make([]byte, core.MaxSettingBytes), contentDigests: make([]core.Mark, keptContentDigests)}
+	largest.contentDigests[keptContentDigests-1].Instance = 7
 	require.LessOrEqual(t, len(largest.encode()), tree.MaxState)
 	back, err := decodeManifest((&manifest{meta: largest}).encode())
 	require.NoError(t, err)
 	require.Equal(t, largest.setting, back.meta.setting)
-	require.EqualValues(t, 7, back.meta.marks[len(back.meta.marks)-1].Instance, "the newest marks stay")
+	require.EqualValues(t, 7, back.meta.contentDigests[len(back.meta.contentDigests)-1].Instance, "the newest marks stay")
 }
 
 // TestMeta_FormatIsFixed keeps stores of earlier builds readable.
 func TestMeta_FormatIsFixed(t *testing.T) {
-	m := meta{incarnation: core.Incarnation{0xaa}, point: true, chain: Chain{0xbb}, entries: 1, bytes: 2, setting: []byte("set"),
-		marks: []core.Mark{{Instance: 3, Kind: core.MarkContent, Sum: [16]byte{0xcc}}}}
+	m := meta{incarnation: core.Incarnation{0xaa}, atFreezePoint: true, chain: Chain{0xbb}, entries: 1, bytes: 2, setting: []byte("set"),
+		contentDigests: []core.Mark{{Instance: 3, Kind: core.MarkContent, Sum: [16]byte{0xcc}}}}
 	zeros := func(n int) string { return string(make([]byte, n)) }
 	require.Equal(t, "\x01\x03\xaa"+zeros(15)+"\xbb"+zeros(31)+"\x01"+zeros(7)+"\x02"+zeros(7)+"\x03\x00set\x01\x03"+zeros(7)+"\xcc"+zeros(15),
 		string(m.encode()))
 }
 
 func FuzzDecodeMeta(f *testing.F) {
-	m := meta{setting: []byte("x"), marks: make([]core.Mark, 2)}
+	m := meta{setting: []byte("x"), contentDigests: make([]core.Mark, 2)}
 	f.Add(m.encode())
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -89,18 +89,18 @@ func TestChunk_KeysAscend(t *testing.T) {
 		for _, k := range c.keys {
 			chunk = appendEntry(chunk, []byte(k), []byte("v"))
 		}
-		sealChunk(chunk, uint32(len(c.keys)))
+		finishChunk(chunk, uint32(len(c.keys)))
 		require.Equal(t, c.good, checkChunk(chunk, c.last, c.some) == nil, "%+v", c)
 	}
 }
 
 func FuzzChunk(f *testing.F) {
 	chunk := appendEntry(appendEntry(make([]byte, chunkHeader), []byte("a"), []byte("1")), []byte("b"), nil)
-	sealChunk(chunk, 2)
+	finishChunk(chunk, 2)
 	f.Add(chunk)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) >= chunkHeader {
-			sealChunk(b, uint32(b[0])) // else no input gets past the checksum
+			finishChunk(b, uint32(b[0])) // else no input gets past the checksum
 		}
 		size := chunkHeader
 		err := eachEntry(b, func(key string, value []byte) error {

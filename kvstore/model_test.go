@@ -239,7 +239,7 @@ func TestChain_CoversEverything(t *testing.T) {
 	// The same update with another result: a state that differs where no entry of
 	// the log says so, as after a fault in memory.
 	one, two := New(Options{}), New(Options{})
-	one.txn.table.put("a", one.txn.table.store([]byte("1")))
+	one.txn.mutable.put("a", one.txn.mutable.copyValue([]byte("1")))
 	update := [][]byte{command.Encode(command.Replace{Key: "a", Wanted: some("2")})}
 	apply(one, update)
 	apply(two, update)
@@ -295,6 +295,6 @@ func TestChain_HasLongTexts(t *testing.T) {
 	u := command.AssertRange{Keys: []string{strings.Repeat("k", 2*command.MaxTextBytes)}}
 	results := apply(s, [][]byte{command.Encode(u)})
 	require.Len(t, ResultOf(results[0]).Message, command.MaxTextBytes)
-	whole := command.Failed(command.CodeAssertionFailed, command.RangeText(u.Keys, nil, chainedText))
+	whole := command.Failed(command.CodeAssertionFailed, command.RangeText(u.Keys, nil, maxChainedText))
 	require.Equal(t, plainChain(Chain{}, 1, [][]byte{command.Encode(u)}, []any{whole}), view(s).Chain())
 }

@@ -8,36 +8,36 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// Pending is the result of an update that gives a large value, which nobody has read yet:
-// thousands of such results may come of one batch. Until Release, which comes once, it
-// keeps the value where it is: in memory, or in the file, whose page can't be used again.
+// Pending is the result of an update whose large value hasn't been read yet. One batch may give
+// thousands of these, too many to read at once. A Pending pins its value, in memory or in the
+// file, until Release, which must be called exactly once.
 type Pending struct {
-	value  tree.Value
-	base   *base          // with the value's page; nil: it is in memory
-	failed *atomic.Uint64 // reads that met an error
+	value       tree.Value
+	base        *base          // retained to pin the value's pages; nil if the value is in memory
+	failedReads *atomic.Uint64 // reads that met an error
 }
 
-// keptValue is the largest value of a result that is copied at once, in bytes.
-const keptValue = 4 << 10
+// maxCopiedValue is the largest value of a result that is copied at once, in bytes.
+const maxCopiedValue = 4 << 10
 
-// ok is boxed once, since most updates give it.
-var ok any = command.Result{}
+// okResult is boxed once, since most updates give it.
+var okResult any = command.Result{}
 
 // result is what Apply returns for an update.
 func (s *Store) result(o *outcome) any {
 	switch {
 	case !o.some && o.Code == command.CodeOK && o.Count == 0 && o.Message == "":
-		return ok
+		return okResult
 	case !o.some:
 		return o.Result
-	case o.value.Len() <= keptValue:
-		o.Option = command.Some(bytes.Clone(s.txn.table.read(&o.value)))
+	case o.value.Len() <= maxCopiedValue:
+		o.Option = command.Some(bytes.Clone(s.txn.mutable.read(&o.value)))
 		return o.Result
 	}
-	p := &Pending{value: o.value, failed: &s.failedReads}
+	p := &Pending{value: o.value, failedReads: &s.failedReads}
 	if o.value.InFile() {
-		p.base = s.txn.table.base
-		p.base.retain() // it can't be gone: Apply has it
+		p.base = s.txn.mutable.base
+		p.base.retain() // can't fail: Apply holds a reference
 	}
 	return p
 }
@@ -59,7 +59,7 @@ func (p *Pending) Memory() []byte {
 func (p *Pending) Read() command.Result {
 	value, err := p.value.Read()
 	if err != nil {
-		p.failed.Add(1)
+		p.failedReads.Add(1)
 		return command.Failed(command.CodeUnknownFailure, "the update was executed, but this node can't read the value before it: "+err.Error())
 	}
 	return command.Result{Option: command.Some(value)}
@@ -72,7 +72,7 @@ func (p *Pending) Release() {
 	}
 }
 
-// ResultOf returns what Apply gave for an update, complete, and lets go of it.
+// ResultOf turns a result of Apply into a command.Result. It reads and releases a *Pending.
 func ResultOf(result any) command.Result {
 	if p, isPending := result.(*Pending); isPending {
 		defer p.Release()

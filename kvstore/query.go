@@ -14,22 +14,21 @@ func (v *View) Query(q command.Query) command.Answer {
 	return v.QueryWithin(q, func(int) bool { return true })
 }
 
-// QueryWithin is Query for a caller that bounds what answers take. It asks for room before it
-// reads a value, and for each key or entry of a list; and for Passing whenever it has passed
-// LongWalk entries that aren't in the answer. When there is none it ends, and the answer isn't
-// complete.
-func (v *View) QueryWithin(q command.Query, room func(bytes int) bool) command.Answer {
-	a, err := v.query(q, room)
+// QueryWithin is Query for a caller that limits the memory of answers. It calls reserve with a
+// size before it reads a value and for each item of a list, and with Passing after each LongWalk
+// entries that it skips. If reserve returns false the query stops, and the answer is incomplete.
+func (v *View) QueryWithin(q command.Query, reserve func(bytes int) bool) command.Answer {
+	a, err := v.query(q, reserve)
 	if err != nil {
 		return command.Refused(command.CodeUnknownFailure, "this node can't read its store: "+err.Error())
 	}
 	return a
 }
 
-func (v *View) query(q command.Query, room func(int) bool) (command.Answer, error) {
+func (v *View) query(q command.Query, reserve func(int) bool) (command.Answer, error) {
 	switch q := q.(type) {
 	case command.Get:
-		o, more, err := v.option(q.Key, room)
+		o, more, err := v.option(q.Key, reserve)
 		if more && !o.Some {
 			return command.Refused(command.CodeNotFound, command.NotFoundText), err
 		}
@@ -38,26 +37,26 @@ func (v *View) query(q command.Query, room func(int) bool) (command.Answer, erro
 		found, err := v.Exists(q.Key)
 		return command.Answer{Found: found}, err
 	case command.Assert:
-		holds, err := v.holds(q)
+		holds, err := v.satisfies(q)
 		return assertion(holds, q.Key), err
 	case command.AssertExists:
 		found, err := v.Exists(q.Key)
 		return assertion(found, q.Key), err
 	case command.MultiGet:
-		return v.multiGet(q.Keys, room)
+		return v.multiGet(q.Keys, reserve)
 	case command.MultiGetOption:
-		return v.multiGetOption(q.Keys, room)
+		return v.multiGetOption(q.Keys, reserve)
 	case command.Range:
-		return v.keys(q.First, q.Last, q.Max, room)
+		return v.keys(q.First, q.Last, q.Max, reserve)
 	case command.RangeEntries:
-		return v.entries(ascend, q.First, q.Last, q.Max, room)
+		return v.entries(ascend, q.First, q.Last, q.Max, reserve)
 	case command.RevRangeEntries:
-		return v.entries(descend, q.High, q.Low, q.Max, room)
+		return v.entries(descend, q.High, q.Low, q.Max, reserve)
 	case command.PrefixKeys:
 		first, last := command.PrefixBounds(q.Prefix)
-		return v.keys(first, last, q.Max, room)
+		return v.keys(first, last, q.Max, reserve)
 	case command.KeyCount:
-		count, err := v.keyCount(room)
+		count, err := v.keyCount(reserve)
 		return command.Answer{Count: int64(count)}, err
 	default:
 		panic(fmt.Sprintf("kvstore: unknown query %T", q))
@@ -71,52 +70,53 @@ func assertion(holds bool, key string) command.Answer {
 	return command.Answer{}
 }
 
-// holds reads no more of the value than the assertion has.
-func (v *View) holds(q command.Assert) (bool, error) {
-	at, found, err := v.find(q.Key)
+// satisfies reports whether the assertion holds. It reads the stored value only if the lengths
+// match, so a small request never causes a large read.
+func (v *View) satisfies(q command.Assert) (bool, error) {
+	stored, found, err := v.find(q.Key)
 	if !found || !q.Value.Some || err != nil {
-		return found == q.Value.Some, v.note(err)
+		return found == q.Value.Some, v.countFailure(err)
 	}
-	if at.Len() != len(q.Value.Bytes) {
+	if stored.Len() != len(q.Value.Bytes) {
 		return false, nil
 	}
-	value, err := at.Read()
-	return bytes.Equal(value, q.Value.Bytes), v.note(err)
+	value, err := stored.Read()
+	return bytes.Equal(value, q.Value.Bytes), v.countFailure(err)
 }
 
-// option reads a value if there is room for it; more says whether there was.
-func (v *View) option(key string, room func(int) bool) (o command.Option, more bool, err error) {
-	at, found, err := v.find(key)
+// option reads a key's value. more is false if reserve refused its size.
+func (v *View) option(key string, reserve func(int) bool) (o command.Option, more bool, err error) {
+	stored, found, err := v.find(key)
 	if err != nil || !found {
-		return command.None, true, v.note(err)
+		return command.None, true, v.countFailure(err)
 	}
-	if !room(at.Len()) {
+	if !reserve(stored.Len()) {
 		return command.None, false, nil
 	}
-	value, err := at.Read()
-	return command.Some(value), true, v.note(err)
+	value, err := stored.Read()
+	return command.Some(value), true, v.countFailure(err)
 }
 
-// later are the large values of an answer, by their places in it. They are read when all of
-// it has room.
-type later struct {
-	places []int
-	values []tree.Value
+// deferredValues are the large values of an answer, with their indexes in it. They are read only
+// after memory for the whole answer has been reserved.
+type deferredValues struct {
+	indexes []int
+	values  []tree.Value
 }
 
 // bytes returns the value, or puts off reading it.
-func (l *later) bytes(place int, at *tree.Value) []byte {
-	if at.InFile() {
-		l.places, l.values = append(l.places, place), append(l.values, *at)
+func (l *deferredValues) bytes(place int, stored *tree.Value) []byte {
+	if stored.InFile() {
+		l.indexes, l.values = append(l.indexes, place), append(l.values, *stored)
 		return nil
 	}
-	b, _ := at.Read() // it is there
+	b, _ := stored.Read() // can't fail: the value is in memory
 	return b
 }
 
 // read calls fn with each value.
-func (l *later) read(fn func(place int, value []byte)) error {
-	for i, place := range l.places {
+func (l *deferredValues) read(fn func(place int, value []byte)) error {
+	for i, place := range l.indexes {
 		value, err := l.values[i].Read()
 		if err != nil {
 			return err
@@ -127,29 +127,29 @@ func (l *later) read(fn func(place int, value []byte)) error {
 }
 
 // options reads the values of keys, and returns the last key that is absent; -1: none.
-func (v *View) options(keys []string, room func(int) bool) (options []command.Option, missing int, err error) {
-	if !room(listed * len(keys)) {
+func (v *View) options(keys []string, reserve func(int) bool) (options []command.Option, missing int, err error) {
+	if !reserve(listItemOverhead * len(keys)) {
 		return nil, -1, nil
 	}
 	options, missing = make([]command.Option, len(keys)), -1
-	var large later
+	var large deferredValues
 	for i, key := range keys {
-		at, found, err := v.find(key)
-		if err != nil || !room(at.Len()) {
-			return nil, -1, v.note(err)
+		stored, found, err := v.find(key)
+		if err != nil || !reserve(stored.Len()) {
+			return nil, -1, v.countFailure(err)
 		}
 		if options[i].Some = found; found {
-			options[i].Bytes = large.bytes(i, &at)
+			options[i].Bytes = large.bytes(i, &stored)
 		} else {
 			missing = i
 		}
 	}
-	return options, missing, v.note(large.read(func(i int, value []byte) { options[i].Bytes = value }))
+	return options, missing, v.countFailure(large.read(func(i int, value []byte) { options[i].Bytes = value }))
 }
 
 // multiGet names the last absent key, if there is one.
-func (v *View) multiGet(keys []string, room func(int) bool) (command.Answer, error) {
-	options, missing, err := v.options(keys, room)
+func (v *View) multiGet(keys []string, reserve func(int) bool) (command.Answer, error) {
+	options, missing, err := v.options(keys, reserve)
 	if missing >= 0 {
 		return command.Refused(command.CodeNotFound, keys[missing]), err
 	}
@@ -160,37 +160,38 @@ func (v *View) multiGet(keys []string, room func(int) bool) (command.Answer, err
 	return command.Answer{Values: values}, err
 }
 
-func (v *View) multiGetOption(keys []string, room func(int) bool) (command.Answer, error) {
-	options, _, err := v.options(keys, room)
+func (v *View) multiGetOption(keys []string, reserve func(int) bool) (command.Answer, error) {
+	options, _, err := v.options(keys, reserve)
 	return command.Answer{Options: options}, err
 }
 
-// listed is what a key or an entry takes in a list, beside its bytes.
-const listed = 48
+// listItemOverhead is the memory that an item of a list needs beside its key and value, in
+// bytes.
+const listItemOverhead = 48
 
-func (v *View) keys(first, last command.Bound, limit int32, room func(int) bool) (command.Answer, error) {
+func (v *View) keys(first, last command.Bound, limit int32, reserve func(int) bool) (command.Answer, error) {
 	var keys []string
-	err := v.note(ascendKeys(v.table, v.base, first, last, int(limit), room, func(key string) { keys = append(keys, key) }))
+	err := v.countFailure(ascendKeys(v.memtable, v.base, first, last, int(limit), reserve, func(key string) { keys = append(keys, key) }))
 	return command.Answer{Keys: keys}, err
 }
 
 // walk is ascend or descend.
-type walk func(l *layer, b *base, from, to command.Bound, limit int, r reader) error
+type walk func(l *memtable, b *base, from, to command.Bound, limit int, r visitor) error
 
-func (v *View) entries(w walk, from, to command.Bound, limit int32, room func(int) bool) (command.Answer, error) {
+func (v *View) entries(w walk, from, to command.Bound, limit int32, reserve func(int) bool) (command.Answer, error) {
 	var entries []command.Entry
-	var large later
+	var large deferredValues
 	more := true
-	take := func(bytes int) bool {
-		more = more && room(bytes)
+	reserveMore := func(bytes int) bool {
+		more = more && reserve(bytes)
 		return more
 	}
-	err := w(v.table, v.base, from, to, int(limit), reader{take, func(key string, at tree.Value) bool {
-		entries = append(entries, command.Entry{Key: key, Value: large.bytes(len(entries), &at)})
+	err := w(v.memtable, v.base, from, to, int(limit), visitor{reserveMore, func(key string, stored tree.Value) bool {
+		entries = append(entries, command.Entry{Key: key, Value: large.bytes(len(entries), &stored)})
 		return true
 	}})
 	if err == nil && more {
 		err = large.read(func(i int, value []byte) { entries[i].Value = value })
 	}
-	return command.Answer{Entries: entries}, v.note(err)
+	return command.Answer{Entries: entries}, v.countFailure(err)
 }

@@ -138,11 +138,11 @@ func TestView_SharesWhatDidNotChange(t *testing.T) {
 	one := view(s)
 	apply(s, nil)
 	two := view(s)
-	require.Same(t, one.table, two.table)
+	require.Same(t, one.memtable, two.memtable)
 	require.EqualValues(t, 1, one.Applied())
 	require.EqualValues(t, 2, two.Applied())
 	apply(s, encodeSets([]string{"b"}))
-	require.NotSame(t, one.table, view(s).table)
+	require.NotSame(t, one.memtable, view(s).memtable)
 	require.Equal(t, 1, keyCount(two))
 }
 
@@ -179,7 +179,7 @@ func testView_LimitIsPushedDown(t *testing.T, create func(Options) *Store) {
 }
 
 // One request may name a large value again and again.
-func TestView_ValuesAskForRoom(t *testing.T) {
+func TestView_ValuesReserveMemory(t *testing.T) {
 	s := New(Options{})
 	applySets(s, "a")
 	keys := make([]string, 1000)

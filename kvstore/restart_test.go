@@ -77,7 +77,7 @@ func milestoneOf(t *testing.T, s *Store, results []any) milestone {
 		content: content, keys: keys, results: fmt.Sprint(results)}
 }
 
-// undisturbed are the milestones of a store in memory, and its marks.
+// undisturbed are the milestones of a store in memory, and its digests.
 func undisturbed(t *testing.T, log []core.Value) (miles []milestone, marks map[core.Mark]bool) {
 	s := New(Options{FreezeEntries: 12, FreezeBytes: 300})
 	marks = map[core.Mark]bool{}
@@ -177,7 +177,7 @@ func (d *disturbed) step() bool {
 		case core.MarkContent:
 			at := d.miles[m.Instance-1]
 			require.Equal(d.t, contentSum(at.keys, at.content), m.Sum, "content mark of %d", m.Instance)
-			chain := at.chain.mark(m.Instance)
+			chain := at.chain.digest(m.Instance)
 			require.True(d.t, d.marks[chain], "instance %d is no freeze point", m.Instance)
 		}
 	}
@@ -187,7 +187,7 @@ func (d *disturbed) step() bool {
 // TestRestart_GoesOnAsIfNothingHappened applies random logs on a node that is
 // killed and loses power at any operation on its disk, also while it starts again,
 // and replays the log from where it finds itself. After each instance it has the
-// chain, results, counters, setting, contents and marks of a node that always ran.
+// chain, results, counters, setting, contents and digests of a node that always ran.
 func TestRestart_GoesOnAsIfNothingHappened(t *testing.T) {
 	lives := 0
 	for seed := range uint64(40) {
@@ -216,7 +216,7 @@ func TestRestart_GoesOnAsIfNothingHappened(t *testing.T) {
 }
 
 // TestCleanStop_LeavesNothingToReplay freezes by order of the host. That is no
-// freeze point: it changes no counter, and no mark.
+// freeze point: it changes no counter, and no digest.
 func TestCleanStop_LeavesNothingToReplay(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{FreezeEntries: 100, FreezeBytes: 1000})

@@ -39,7 +39,7 @@ func transfer(t *testing.T, from core.Export, to core.Import, chunkBytes int) {
 		require.NoError(t, to.Add(chunk))
 		resume, first := to.After()
 		require.Equal(t, string(last), string(resume))
-		require.Equal(t, from.(*export).man.keys == 0, first)
+		require.Equal(t, from.(*export).manifest.keys == 0, first)
 	}
 }
 

@@ -12,20 +12,20 @@ type Stats struct {
 	Tree  tree.Stats // zero without a file
 	Cache tree.CacheStats
 
-	ActiveEntries, FrozenEntries int    // cells in memory
-	ActiveBytes, FrozenBytes     uint64 // keys and values written to the tables, overwritten ones included
+	ActiveEntries, FrozenEntries int    // entries in memory
+	ActiveBytes, FrozenBytes     uint64 // keys and values written to the memtables, overwritten ones included
 	SincePoint                   uint64 // entries since the last freeze point
 	FailedReads                  uint64 // reads that met a page they couldn't read
 
 	Checkpoints  int           // finished by this process
-	PagesWritten int           // by all of them
-	Checkpoint   core.Instance // of the newest one,
-	Keys         uint64        // its keys
-	Content      Digest        // and content digest
-	Points       []core.Mark   // content marks of the last freeze points, ascending
+	PagesWritten int           // pages that this process's checkpoints wrote
+	Checkpoint   core.Instance // instance of the newest checkpoint
+	Keys         uint64        // number of keys in that checkpoint
+	Content      Digest        // content digest of that checkpoint
+	Points       []core.Mark   // content digests of the last freeze points, ascending
 }
 
-// Bytes is about how much is read to read all of the store.
+// Bytes estimates how many bytes a scan of the whole store reads.
 func (s *Stats) Bytes() uint64 {
 	return (s.Tree.Pages-s.Tree.FreePages)*pageBytes + s.ActiveBytes + s.FrozenBytes
 }
@@ -33,10 +33,10 @@ func (s *Stats) Bytes() uint64 {
 // Stats returns the figures. Owner only, not during Apply.
 func (s *Store) Stats() Stats {
 	b, c, o := s.base.p.Load(), &s.counters, &s.owner
-	st := Stats{ActiveEntries: s.txn.table.cells.Len(), ActiveBytes: c.heldSize, SincePoint: c.entries,
-		FailedReads: s.failedReads.Load(), Checkpoints: o.done, PagesWritten: o.written, Points: o.points}
-	if b.frozen != nil {
-		st.FrozenEntries, st.FrozenBytes = b.frozen.cells.Len(), b.frozen.heldSize
+	st := Stats{ActiveEntries: s.txn.mutable.entries.Len(), ActiveBytes: c.memtableBytes, SincePoint: c.entries,
+		FailedReads: s.failedReads.Load(), Checkpoints: o.checkpointsDone, PagesWritten: o.pagesWritten, Points: o.contentDigests}
+	if b.immutable != nil {
+		st.FrozenEntries, st.FrozenBytes = b.immutable.entries.Len(), b.immutable.writtenBytes
 	}
 	if o.file != nil {
 		st.Tree = o.file.tree.Stats()
@@ -54,7 +54,7 @@ func (s *Store) Progress() (what string, done, total uint64) {
 	switch r := s.owner.running; {
 	case r == nil:
 		return "", 0, 0
-	case r.frozen == nil:
+	case r.immutable == nil:
 		st := s.owner.file.tree.Stats()
 		return "store upkeep", 0, st.ToFree + st.VacuumPages
 	default:
@@ -78,9 +78,9 @@ func (s *Store) Need() int64 {
 		return 0
 	}
 	have := s.owner.file.tree.Stats().FileBytes
-	need := needOf(have, &s.txn.table.layer, s.counters.heldSize)
-	if f := s.base.p.Load().frozen; f != nil {
-		need += needOf(have, &f.layer, f.heldSize)
+	need := checkpointSpace(have, &s.txn.mutable.memtable, s.counters.memtableBytes)
+	if imm := s.base.p.Load().immutable; imm != nil {
+		need += checkpointSpace(have, &imm.memtable, imm.writtenBytes)
 	}
 	return need
 }
@@ -93,9 +93,9 @@ func (s *Store) Free() (uint64, error) {
 	return s.opts.Disk.Free()
 }
 
-// needOf bounds what the checkpoint of a table adds to a file of have bytes.
-func needOf(have int64, l *layer, size uint64) int64 {
-	entries, apart := int64(l.edits()), int64(min(l.apart, l.cells.Len()))
+// checkpointSpace bounds what the checkpoint of a memtable adds to a file of have bytes.
+func checkpointSpace(have int64, m *memtable, size uint64) int64 {
+	entries, apart := int64(m.maxTouchedPages()), int64(min(m.blobs, m.entries.Len()))
 	rewritten := min(entries*pageBytes, have)
 	added := 2*int64(size) + entries*entryHeader + apart*pageBytes // of which the last page may be all but empty
 	sum := rewritten + added

@@ -30,11 +30,11 @@ type Options struct {
 
 	FreezeEntries uint64 // 0: DefaultFreezeEntries
 	FreezeBytes   uint64 // 0: DefaultFreezeBytes
-	// TablesPerPoint is into how many memory tables the changes between two freeze points
-	// go, on a node with little memory: each is written before the next one is full; 0: 1.
+	// TablesPerPoint divides the writes between two freeze points among that many memtables, each
+	// with its own checkpoint. It saves memory and changes no digest; 0: 1.
 	TablesPerPoint uint64
-	// VacuumPages is how many pages of the file must be free, beside a quarter of it,
-	// before it is made smaller; 0: tree.DefaultVacuumPages.
+	// VacuumPages is the threshold for shrinking the file: more than this many pages, and more than
+	// a quarter of the file, must be free; 0: tree.DefaultVacuumPages.
 	VacuumPages int
 	// SlicePages is how many pages a slice of a checkpoint writes, about; 0: 256.
 	SlicePages int
@@ -65,21 +65,21 @@ func (o *Options) tree() tree.Options {
 	return tree.Options{Cache: o.Cache, VacuumPages: o.VacuumPages, SlicePages: o.SlicePages}
 }
 
-// Store is the state machine of one node. It implements core.StateMachine, which
-// says who may call what, and when.
+// Store is the state machine of one node. It implements core.StateMachine, which says which
+// methods belong to the apply job, which to the owner (the node's loop), and which may overlap.
 type Store struct {
 	opts Options
-	base basePair // what the apply job and the owner share
+	base atomicBase // what the apply job and the owner share
 
-	// The apply job's.
-	applied  core.Instance
-	chain    chain
-	txn      txn
-	counters counters
-	setting  atomic.Pointer[[]byte]
-	marks    []core.Mark // of the apply chain, not yet asked for
-	broken   error       // why the state can't be read any more
-	tight    bool        // the disk has little room beside what the tables need
+	// These fields belong to the apply job.
+	applied      core.Instance
+	chain        chainHasher
+	txn          txn
+	counters     counters
+	setting      atomic.Pointer[[]byte]
+	chainDigests []core.Mark // not yet collected by the owner
+	applyErr     error       // once set, every Apply fails with it
+	spaceLow     bool        // the disk lacks space for two checkpoints of the mutable memtable
 
 	owner       owner
 	failedReads atomic.Uint64
@@ -87,28 +87,27 @@ type Store struct {
 
 // counters say how much was written, by a rule that is the same on every node.
 type counters struct {
-	entries, bytes uint64 // since the last freeze point
-	held, heldSize uint64 // since the active table was new
-	looked         uint64 // held, when the room on the disk was last looked at
+	entries, bytes                 uint64 // since the last freeze point
+	memtableEntries, memtableBytes uint64 // since the last freeze
+	entriesAtSpaceCheck            uint64 // memtableEntries at the last check of free disk space
 }
 
-// owner is what only the owner of the store touches.
+// owner is the state that only the store's owner touches, never the apply job.
 type owner struct {
-	file        *file // nil: in memory only, or not yet made
-	retired     []*file
-	incarnation core.Incarnation
-	kept        bool        // Bind may give it another incarnation
-	points      []core.Mark // content marks of the last freeze points
-	news        []core.Mark // those not yet asked for
-	running     *checkpoint
-	out         bool // a slice of it is out
-	void        error
-	written     int // pages that checkpoints wrote
-	done        int // checkpoints
+	file              *file   // nil: in memory only, or not yet made
+	retired           []*file // replaced files that views may still read
+	incarnation       core.Incarnation
+	mayRebind         bool        // Keep succeeded, so Bind may change the incarnation
+	contentDigests    []core.Mark // content digests of the last freeze points
+	unreportedDigests []core.Mark // those of contentDigests that are not yet collected
+	running           *checkpoint
+	sliceRunning      bool  // true between NextSlice and FinishSlice
+	checkpointErr     error // once set, no checkpoint or export begins
+	pagesWritten      int   // pages that checkpoints wrote
+	checkpointsDone   int   // finished checkpoints, without those of upkeep
 }
 
-// New returns an empty store in memory, before the first instance: Disk counts
-// for nothing.
+// New returns an empty store in memory, before the first instance. It ignores opts.Disk.
 func New(opts Options) *Store {
 	opts.setDefaults()
 	opts.Disk = nil
@@ -116,9 +115,9 @@ func New(opts Options) *Store {
 }
 
 func newStore(opts Options) *Store {
-	s := &Store{opts: opts, chain: newChain()}
+	s := &Store{opts: opts, chain: newChainHasher()}
 	s.txn.functions = opts.Functions
-	s.txn.table = newActive()
+	s.txn.mutable = newMutableMemtable()
 	s.base.p.Store(&base{})
 	return s
 }
@@ -137,7 +136,7 @@ func Open(opts Options) (*Store, error) {
 		return s, nil
 	}
 	if err != nil {
-		return nil, s.explained(err)
+		return nil, s.withRepairAdvice(err)
 	}
 	if err := s.load(t); err != nil {
 		return nil, errors.Join(err, t.Close())
@@ -148,30 +147,30 @@ func Open(opts Options) (*Store, error) {
 // partSuffix is the end of the name of a snapshot that is being installed.
 const partSuffix = ".part"
 
-// load goes on from the newest checkpoint of a tree.
+// load sets the store's state to the newest checkpoint of a tree.
 func (s *Store) load(t *tree.Tree) error {
 	m, err := decodeMeta(t.Meta().State)
 	if err != nil {
 		return err
 	}
 	o := &s.owner
-	o.file, o.incarnation, o.points = &file{tree: t}, m.incarnation, m.marks
-	s.applied, s.chain.value, s.broken = t.Meta().Applied, m.chain, nil
+	o.file, o.incarnation, o.contentDigests = &file{tree: t}, m.incarnation, m.contentDigests
+	s.applied, s.chain.value, s.applyErr = t.Meta().Applied, m.chain, nil
 	s.counters = counters{entries: m.entries, bytes: m.bytes}
 	s.setting.Store(nil)
 	if m.setting != nil {
 		s.setting.Store(&m.setting)
 	}
-	s.txn.table = newActive()
+	s.txn.mutable = newMutableMemtable()
 	root := t.Root()
-	if m.point {
-		mark := core.Mark{Instance: s.applied, Kind: core.MarkContent, Sum: contentSum(root.Keys(), root.Sum())}
-		o.points = withMark(o.points, mark)
+	if m.atFreezePoint {
+		digest := core.Mark{Instance: s.applied, Kind: core.MarkContent, Sum: contentSum(root.Keys(), root.Sum())}
+		o.contentDigests = withDigest(o.contentDigests, digest)
 	}
-	o.news = append([]core.Mark(nil), o.points...)
-	s.marks = nil
-	if m.point {
-		s.marks = append(s.marks, s.chain.value.mark(s.applied))
+	o.unreportedDigests = append([]core.Mark(nil), o.contentDigests...)
+	s.chainDigests = nil
+	if m.atFreezePoint {
+		s.chainDigests = append(s.chainDigests, s.chain.value.digest(s.applied))
 	}
 	s.base.p.Store(&base{root: root, file: o.file})
 	return nil
@@ -191,7 +190,7 @@ func (s *Store) create() error {
 // closed when no view needs it.
 func (s *Store) retire() {
 	o := &s.owner
-	if o.out {
+	if o.sliceRunning {
 		panic("kvstore: the file changes while a slice is out")
 	}
 	if o.running != nil {
@@ -220,14 +219,14 @@ func (s *Store) closeRetired() error {
 	return failed
 }
 
-// emptyBytes is more than a store without entries takes.
+// emptyBytes is an upper bound on the size of an empty store file.
 const emptyBytes = 16 * tree.PageSize
 
 // Reset implements core.StateMachine. The file is renamed, and views on it stay.
 func (s *Store) Reset(label string) error {
 	if s.opts.Disk == nil {
-		s.txn.table = newActive()
-		s.applied, s.chain.value, s.counters, s.broken, s.marks = 0, Chain{}, counters{}, nil, nil
+		s.txn.mutable = newMutableMemtable()
+		s.applied, s.chain.value, s.counters, s.applyErr, s.chainDigests = 0, Chain{}, counters{}, nil, nil
 		s.setting.Store(nil)
 		return nil
 	}
@@ -258,4 +257,14 @@ func (s *Store) Close() error {
 	}
 	o.retired = nil
 	return failed
+}
+
+// withRepairAdvice adds advice for the operator to the error of a damaged or unreadable store
+// file. The file may be moved away, since the log or a peer has all that it holds.
+func (s *Store) withRepairAdvice(err error) error {
+	if !errors.Is(err, tree.ErrDamaged) && !errors.Is(err, disk.ErrIO) {
+		return err
+	}
+	return fmt.Errorf("%w; move %s away and start again: the node makes the store anew from its log or from a peer "+
+		"(a cluster of one whose log begins later wants a backup)", err, s.opts.Path)
 }

@@ -8,25 +8,24 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// txn executes one top-level update on the table.
+// txn executes one top-level update on the mutable memtable.
 //
-// What a sequence or a user function writes stays in own, a layer over the table, until
-// all of it has succeeded. So what fails costs only what it wrote, and leaves nothing.
-// Steps see own and the table through it. DeletePrefix and AssertRange don't see the
-// cells of own: they look at the state before the sequence, without what its earlier
-// DeletePrefixes removed.
+// A sequence or user function writes to writeSet, which is committed only if all of it succeeds,
+// so a failure leaves nothing behind. Steps read through writeSet. The exceptions are
+// DeletePrefix and AssertRange, which see its prefix tombstones but not its entries, as in
+// Arakoon.
 type txn struct {
-	table     active
-	functions command.Functions
-	atomic    bool // a sequence or a user function runs
-	own       layer
-	passed    spans  // of the table under the cleared prefixes of own, for the sequence that runs
-	text      int    // the longest text of a failure in the apply chain, in bytes
-	long      string // such a text, if it is longer than what clients get
+	mutable         mutableMemtable
+	functions       command.Functions
+	atomic          bool        // a sequence or a user function runs
+	writeSet        memtable    // empty unless atomic
+	knownEmpty      emptyRanges // ranges that the prefix tombstones of writeSet have emptied
+	maxFailureText  int         // the longest text of a failure in the apply chain, in bytes
+	longFailureText string      // the text for the chain, if it may be longer than the client's
 }
 
-// outcome is the result of a top-level update, with its option apart: a value that may be
-// large, and is read only if somebody wants it.
+// outcome is the result of a top-level update. Its value is kept outside of Result.Option, since
+// it may be large and is read only on demand.
 type outcome struct {
 	command.Result
 	value tree.Value
@@ -55,31 +54,31 @@ func (t *txn) run(u command.Update) outcome {
 
 // atomically executes an update all or nothing.
 func (t *txn) atomically(u command.Update) command.Result {
-	entries, bytes := t.table.entries, t.table.bytes
+	entries, bytes := t.mutable.writtenEntries, t.mutable.writtenBytes
 	t.atomic = true
 	result := t.execute(u)
 	t.atomic = false
 	if result.Code == command.CodeOK {
-		entries, bytes = t.table.entries, t.table.bytes // what each step counted, not what is left of them
+		entries, bytes = t.mutable.writtenEntries, t.mutable.writtenBytes // keep the steps' counts; commit must not count them again
 		t.commit()
 	}
-	t.table.entries, t.table.bytes = entries, bytes
-	t.own, t.passed = layer{}, spans{}
+	t.mutable.writtenEntries, t.mutable.writtenBytes = entries, bytes
+	t.writeSet, t.knownEmpty = memtable{}, emptyRanges{}
 	return result
 }
 
-// commit moves what a sequence wrote into the table. Prefixes come first: a key that was
+// commit moves what a sequence wrote into the memtable. Prefixes come first: a key that was
 // written before its prefix was deleted stays.
 func (t *txn) commit() {
-	t.own.cleared.Scan(func(prefix string, _ clearing) bool {
-		t.table.clearPrefix(prefix)
+	t.writeSet.cleared.Scan(func(prefix string, _ prefixTombstone) bool {
+		t.mutable.clearPrefix(prefix)
 		return true
 	})
-	t.own.cells.Scan(func(key string, c cell) bool {
-		if c.deleted() {
-			t.table.remove(key)
+	t.writeSet.entries.Scan(func(key string, e entry) bool {
+		if e.deleted() {
+			t.mutable.remove(key)
 		} else {
-			t.table.set(key, t.own.values.of(c))
+			t.mutable.set(key, t.writeSet.values.of(e))
 		}
 		return true
 	})
@@ -88,32 +87,32 @@ func (t *txn) commit() {
 // find returns the value of a key.
 func (t *txn) find(key string) (v tree.Value, found bool) {
 	if t.atomic {
-		if c, ok := t.own.cells.Get(key); ok {
-			return tree.ValueOf(t.own.values.of(c)), !c.deleted()
+		if e, ok := t.writeSet.entries.Get(key); ok {
+			return tree.ValueOf(t.writeSet.values.of(e)), !e.deleted()
 		}
-		if t.own.covers(key) {
+		if t.writeSet.covers(key) {
 			return tree.Value{}, false
 		}
 	}
-	return t.table.find(key)
+	return t.mutable.find(key)
 }
 
 // has reports whether a key is there.
 func (t *txn) has(key string) bool {
 	if t.atomic {
-		if c, ok := t.own.cells.Get(key); ok {
-			return !c.deleted()
+		if e, ok := t.writeSet.entries.Get(key); ok {
+			return !e.deleted()
 		}
-		if t.own.covers(key) {
+		if t.writeSet.covers(key) {
 			return false
 		}
 	}
-	return t.table.has(key)
+	return t.mutable.has(key)
 }
 
-// holds reports whether the key's value is want. It reads no more of the value than want
-// has, which came with the request.
-func (t *txn) holds(key string, want command.Option) bool {
+// hasValue reports whether the key's value is want. It reads the stored value only if the
+// lengths match, so a small request never causes a large read.
+func (t *txn) hasValue(key string, want command.Option) bool {
 	v, found := t.find(key)
 	return t.equal(&v, found, want)
 }
@@ -122,30 +121,30 @@ func (t *txn) equal(v *tree.Value, found bool, want command.Option) bool {
 	if !found || !want.Some {
 		return found == want.Some
 	}
-	return v.Len() == len(want.Bytes) && bytes.Equal(t.table.read(v), want.Bytes)
+	return v.Len() == len(want.Bytes) && bytes.Equal(t.mutable.read(v), want.Bytes)
 }
 
 // set stores a value, which nobody changes before the update ends.
 func (t *txn) set(key string, value []byte) {
 	if !t.atomic {
-		t.table.set(key, value)
+		t.mutable.set(key, value)
 		return
 	}
-	t.table.wrote(len(key) + len(value))
-	t.own.values = append(t.own.values, value)
-	t.own.cells.Set(key, cellHere|cellLong|cell(len(t.own.values)-1)<<pieceAt)
+	t.mutable.countWrite(len(key) + len(value))
+	t.writeSet.values = append(t.writeSet.values, value)
+	t.writeSet.entries.Set(key, entryPresent|entryWholeBlock|entry(len(t.writeSet.values)-1)<<blockShift)
 }
 
 // remove removes a key and reports whether it was there.
 func (t *txn) remove(key string) bool {
 	if !t.atomic {
-		return t.table.remove(key)
+		return t.mutable.remove(key)
 	}
 	if !t.has(key) {
 		return false
 	}
-	t.table.wrote(len(key))
-	t.own.cells.Set(key, tombstone)
+	t.mutable.countWrite(len(key))
+	t.writeSet.entries.Set(key, tombstone)
 	return true
 }
 
@@ -153,35 +152,35 @@ func (t *txn) remove(key string) bool {
 // sequence doesn't need. Keys that the sequence wrote stay as it left them.
 func (t *txn) deletePrefix(prefix string) int {
 	if !t.atomic {
-		return t.table.clearPrefix(prefix)
+		return t.mutable.clearPrefix(prefix)
 	}
-	t.table.wrote(len(prefix))
-	if !t.own.covers(prefix) {
-		dropPrefix(&t.own.cleared, prefix, t.own.clearings(prefix))
-		t.own.cleared.Set(prefix, clearing{})
+	t.mutable.countWrite(len(prefix))
+	if !t.writeSet.covers(prefix) {
+		dropPrefix(&t.writeSet.cleared, prefix, t.writeSet.countCleared(prefix))
+		t.writeSet.cleared.Set(prefix, prefixTombstone{})
 	}
 	return 0
 }
 
-// assertRange compares the keys with the prefix. It goes no further than they are as
-// expected, and as the text of the failure shows.
+// assertRange compares the keys with the prefix to the expected ones. After a mismatch it reads
+// only as many keys as the failure's text can show.
 func (t *txn) assertRange(u command.AssertRange) command.Result {
 	var shown []string
 	same, n, text := true, 0, 0
 	t.keysBefore(u.Prefix, func(key string) bool {
 		same = same && n < len(u.Keys) && key == u.Keys[n]
 		n++
-		if text <= t.text {
+		if text <= t.maxFailureText {
 			shown = append(shown, key)
 			text += len(key) + 1
 		}
-		return same || text <= t.text
+		return same || text <= t.maxFailureText
 	})
 	if same && n == len(u.Keys) {
 		return command.Result{}
 	}
-	if t.text > command.MaxTextBytes {
-		t.long = command.RangeText(u.Keys, shown, t.text)
+	if t.maxFailureText > command.MaxTextBytes {
+		t.longFailureText = command.RangeText(u.Keys, shown, t.maxFailureText)
 	}
 	return command.Failed(command.CodeAssertionFailed, command.RangeMismatch(u.Keys, shown))
 }
@@ -189,8 +188,8 @@ func (t *txn) assertRange(u command.AssertRange) command.Result {
 // keysBefore calls fn with the keys with the prefix that were there before the sequence, and
 // that its DeletePrefixes have left, ascending, until it gives false.
 func (t *txn) keysBefore(prefix string, fn func(key string) bool) {
-	c := newCursor(t.table.base, &t.table.layer)
-	c.bare = &t.table.bare
+	c := newCursor(t.mutable.base, &t.mutable.memtable)
+	c.knownEmpty = &t.mutable.knownEmpty
 	from, passed := "", 0
 	for c.seek(prefix); c.valid() && strings.HasPrefix(c.key(), prefix); {
 		key := c.key()
@@ -198,11 +197,11 @@ func (t *txn) keysBefore(prefix string, fn func(key string) bool) {
 			if passed++; passed == 1 {
 				from = key
 			}
-			if passed > barePatience {
-				t.passed.add(from, end)
+			if passed > skipsBeforeCaching {
+				t.knownEmpty.add(from, end)
 			}
-			c.pass(end)
-			c.settle()
+			c.skipTo(end)
+			c.skipInvisible()
 			continue
 		}
 		passed = 0
@@ -212,17 +211,17 @@ func (t *txn) keysBefore(prefix string, fn func(key string) bool) {
 		c.next()
 	}
 	if err := c.err(); err != nil {
-		t.table.fail(err)
+		t.mutable.fail(err)
 	}
 }
 
-// removed reports whether the sequence has removed a key with its prefix, and how far there
-// are no others.
+// removed reports whether a DeletePrefix of the running sequence has removed key, and where the
+// removed range ends.
 func (t *txn) removed(key string) (end tree.Bound, removed bool) {
-	if end, removed = t.passed.end(key); removed {
+	if end, removed = t.knownEmpty.end(key); removed {
 		return end, true
 	}
-	prefix, removed := t.own.covering(key)
+	prefix, removed := t.writeSet.covering(key)
 	if removed {
 		end.Key, end.Some = prefixEnd(prefix)
 	}

@@ -14,24 +14,24 @@ import (
 // goroutines may read it, as long as one of them has it retained. The values it
 // gives are shared: nobody changes them.
 //
-// A read that meets a damaged page gives an error, never less than there is.
+// A read that meets a damaged page gives an error, never a partial answer.
 type View struct {
-	table   *layer
-	base    *base
-	applied core.Instance
-	chain   Chain
-	count   atomic.Int64
-	failed  *atomic.Uint64 // reads that met an error, of all views of the store
+	memtable    *memtable
+	base        *base
+	applied     core.Instance
+	chain       Chain
+	refs        atomic.Int64
+	failedReads *atomic.Uint64 // reads that met an error, of all views of the store
 }
 
 // Retain implements core.View.
 func (v *View) Retain() bool {
 	for {
-		n := v.count.Load()
+		n := v.refs.Load()
 		if n == 0 {
 			return false
 		}
-		if v.count.CompareAndSwap(n, n+1) {
+		if v.refs.CompareAndSwap(n, n+1) {
 			return true
 		}
 	}
@@ -39,7 +39,7 @@ func (v *View) Retain() bool {
 
 // Release implements core.View. The last one lets go of the tree's pages.
 func (v *View) Release() {
-	switch n := v.count.Add(-1); {
+	switch n := v.refs.Add(-1); {
 	case n == 0:
 		v.base.release()
 	case n < 0:
@@ -53,38 +53,38 @@ func (v *View) Applied() core.Instance { return v.applied }
 // Chain is the apply chain after that instance.
 func (v *View) Chain() Chain { return v.chain }
 
-// KeyCount returns the number of keys. What was written since the last checkpoint is
-// looked up below, for each key once, unless that is known already.
+// KeyCount returns the number of keys. It looks up each unresolved entry of the memtables, so it
+// may be slow after many sets.
 func (v *View) KeyCount() (int, error) { return v.keyCount(func(int) bool { return true }) }
 
-func (v *View) keyCount(room func(int) bool) (int, error) {
-	if v.table.open > LongWalk {
-		room(Passing)
+func (v *View) keyCount(reserve func(int) bool) (int, error) {
+	if v.memtable.unresolved > LongWalk {
+		reserve(Passing)
 	}
-	below, err := v.base.keys()
+	below, err := v.base.keyCount()
 	if err != nil {
-		return 0, v.note(err)
+		return 0, v.countFailure(err)
 	}
-	gain, err := v.table.gain(v.base.finder())
-	return below + gain, v.note(err)
+	net, err := v.memtable.netKeys(v.base.ascendingLookup())
+	return below + net, v.countFailure(err)
 }
 
 // Get returns the value of key.
 func (v *View) Get(key string) (value []byte, found bool, err error) {
-	at, found, err := v.find(key)
+	stored, found, err := v.find(key)
 	if !found || err != nil {
-		return nil, false, v.note(err)
+		return nil, false, v.countFailure(err)
 	}
-	value, err = at.Read()
-	return value, err == nil, v.note(err)
+	value, err = stored.Read()
+	return value, err == nil, v.countFailure(err)
 }
 
 // find returns the value of key, without reading a large one.
-func (v *View) find(key string) (at tree.Value, found bool, err error) {
-	if c, ok := v.table.cells.Get(key); ok {
-		return tree.ValueOf(v.table.values.of(c)), !c.deleted(), nil
+func (v *View) find(key string) (stored tree.Value, found bool, err error) {
+	if e, ok := v.memtable.entries.Get(key); ok {
+		return tree.ValueOf(v.memtable.values.of(e)), !e.deleted(), nil
 	}
-	if v.table.covers(key) {
+	if v.memtable.covers(key) {
 		return tree.Value{}, false, nil
 	}
 	return v.base.find(key)
@@ -92,20 +92,20 @@ func (v *View) find(key string) (at tree.Value, found bool, err error) {
 
 // Exists reports whether key has a value.
 func (v *View) Exists(key string) (bool, error) {
-	if c, ok := v.table.cells.Get(key); ok {
-		return !c.deleted(), nil
+	if e, ok := v.memtable.entries.Get(key); ok {
+		return !e.deleted(), nil
 	}
-	if v.table.covers(key) {
+	if v.memtable.covers(key) {
 		return false, nil
 	}
 	found, err := v.base.has(key)
-	return found, v.note(err)
+	return found, v.countFailure(err)
 }
 
-// note counts an error.
-func (v *View) note(err error) error {
+// countFailure counts err as a failed read unless it is nil, and returns it.
+func (v *View) countFailure(err error) error {
 	if err != nil {
-		v.failed.Add(1)
+		v.failedReads.Add(1)
 	}
 	return err
 }
@@ -114,20 +114,20 @@ func (v *View) note(err error) error {
 // limit < 0: with all of them. After an error fn saw the entries before it.
 func (v *View) Ascend(first, last command.Bound, limit int, fn func(key string, value []byte)) error {
 	var failed error
-	err := ascend(v.table, v.base, first, last, limit, reads(fn, &failed))
-	return v.note(cmp.Or(err, failed))
+	err := ascend(v.memtable, v.base, first, last, limit, readingVisitor(fn, &failed))
+	return v.countFailure(cmp.Or(err, failed))
 }
 
 // Descend calls fn with the highest limit entries within the bounds, descending;
 // limit < 0: with all of them. After an error fn saw the entries before it.
 func (v *View) Descend(high, low command.Bound, limit int, fn func(key string, value []byte)) error {
 	var failed error
-	err := descend(v.table, v.base, high, low, limit, reads(fn, &failed))
-	return v.note(cmp.Or(err, failed))
+	err := descend(v.memtable, v.base, high, low, limit, readingVisitor(fn, &failed))
+	return v.countFailure(cmp.Or(err, failed))
 }
 
-// Scan reads all entries and returns their number and content digest. It takes as
-// long as there are entries: checkpoints have both for nothing (Stats).
+// Scan reads all entries and returns their number and content digest. For the newest checkpoint
+// Stats has both without a scan.
 func (v *View) Scan() (keys uint64, content Digest, err error) {
 	var scratch []byte
 	err = v.Ascend(command.Open(), command.Open(), -1, func(key string, value []byte) {
@@ -148,8 +148,7 @@ func (v *View) Content() Digest {
 	return content
 }
 
-// Check reads all entries, and holds their number and order against what is known
-// of them.
+// Check reads all entries, and verifies their order and that KeyCount agrees with them.
 func (v *View) Check() error {
 	count, last, wrong := 0, "", ""
 	err := v.Ascend(command.Open(), command.Open(), -1, func(key string, _ []byte) {

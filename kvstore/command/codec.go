@@ -40,7 +40,8 @@ const (
 	kindConfirm      = 32
 )
 
-// loggedSteps is how many steps an update in a log may have: MaxSteps was higher once.
+// loggedSteps is how many steps an update in a log may have. It exceeds MaxSteps so that logs
+// of versions with a higher limit can be replayed.
 const loggedSteps = 1 << 20
 
 // ErrMalformed is wrapped by every error of Decode.
@@ -133,7 +134,7 @@ func Decode(b []byte) (Update, error) {
 // are empty.
 type decoder struct {
 	b     []byte
-	steps int // that may still come
+	steps int // how many more steps are allowed
 	err   error
 }
 

@@ -107,19 +107,19 @@ func RangeMismatch(expected, actual []string) string {
 }
 
 // RangeText is RangeMismatch with another bound.
-func RangeText(expected, actual []string, most int) string {
-	text := "ContainsExactly [ " + Quote(joinKeys(expected, "; ", most)) + " ] actual: " + joinKeys(actual, ",", most)
-	return text[:min(len(text), most)]
+func RangeText(expected, actual []string, maxBytes int) string {
+	text := "ContainsExactly [ " + Quote(joinKeys(expected, "; ", maxBytes)) + " ] actual: " + joinKeys(actual, ",", maxBytes)
+	return text[:min(len(text), maxBytes)]
 }
 
-// joinKeys joins keys until the text is longer than most.
-func joinKeys(keys []string, separator string, most int) string {
+// joinKeys joins keys until the text is longer than maxBytes.
+func joinKeys(keys []string, separator string, maxBytes int) string {
 	var text strings.Builder
 	for i, k := range keys {
 		if i > 0 {
 			text.WriteString(separator)
 		}
-		if text.WriteString(k[:min(len(k), most+1)]); text.Len() > most {
+		if text.WriteString(k[:min(len(k), maxBytes+1)]); text.Len() > maxBytes {
 			break
 		}
 	}

@@ -3,6 +3,9 @@
 // written as bytes. The store, the model, the wire and the clients share it, so
 // it holds data and its encoding, and no state.
 //
+//	client -> Update -> Limits.Check -> Encode -> log -> Decode -> store -> Result
+//	client -> Query -------------------------------------> view of store -> Answer
+//
 // # Words
 //
 // An [Update] may change the state; it goes through the log and gives a [Result].

@@ -3,7 +3,7 @@ package command
 import "slices"
 
 // Footprint says which keys a command may look at or change. It may name too
-// many, never too few: histories are cut by it.
+// many, never too few: the checker partitions histories by it.
 type Footprint struct {
 	Keys   []string // ascending, no repetitions
 	Ranges []Interval

@@ -15,7 +15,7 @@ import (
 type Function func(tx Tx, arg Option) (Option, error)
 
 // Tx is what a Function may do. It sees its own writes, and those of earlier
-// steps of the sequence that called it. It is void when the function returns.
+// steps of the sequence that called it. It is invalid once the function returns.
 type Tx interface {
 	Get(key string) Option
 	Set(key string, value []byte)
@@ -38,7 +38,7 @@ func (f Functions) Register(name string, fn Function) {
 	f[name] = fn
 }
 
-// Check gives the refusal of a call to a function that there is not, which a
+// Check gives the refusal of a call to an unregistered function, which a
 // server sends before it looks for the master: *Error or nil. Other updates pass.
 func (f Functions) Check(u Update) error {
 	if call, ok := u.(UserFunction); ok && f[call.Name] == nil {

@@ -14,7 +14,7 @@ const (
 	// depth 1.
 	MaxDepth = 64
 	// MaxSteps is how many updates one update may consist of, sequences and
-	// keys of range assertions included: nobody else's is executed meanwhile. Logs may
+	// keys of range assertions included: all other updates wait meanwhile. Logs may
 	// hold more (loggedSteps).
 	MaxSteps = 1 << 16
 )

@@ -44,15 +44,15 @@ func getBlobRef(b []byte) blobRef {
 	return blobRef{ref: getRef(b), pages: int(le.Uint16(b[16:])), more: b[18] != 0}
 }
 
-// runRoom is how many bytes of data a run of that many pages holds.
-func runRoom(pages int) int { return pages*PageSize - runHead }
+// runCapacity is how many bytes of data a run of that many pages holds.
+func runCapacity(pages int) int { return pages*PageSize - runHead }
 
 // runPages is how many pages, at most maxRun, the last run of n bytes should have.
 func runPages(n int) int { return min((n+runHead+PageSize-1)/PageSize, maxRun) }
 
 func layoutRun(b []byte) string {
 	n, data := pageCount(b), le.Uint32(b[36:])
-	if n < 1 || n > maxRun || data == 0 || int64(data) > int64(runRoom(n)) {
+	if n < 1 || n > maxRun || data == 0 || int64(data) > int64(runCapacity(n)) {
 		return fmt.Sprintf("run of %d pages with %d bytes", n, data)
 	}
 	return ""
@@ -60,18 +60,18 @@ func layoutRun(b []byte) string {
 
 // run is the first page of a run, decoded.
 type run struct {
-	next blobRef
-	data int // bytes of data in the run
-	rest uint32
+	next      blobRef
+	dataBytes int // bytes of data in the run
+	restCRC   uint32
 }
 
-// fitsRun is fits for the first page of a run. Its length stands in the pointer
-// and in the page.
-func fitsRun(b []byte, r blobRef) (run, error) {
-	if err := fits(b, r.ref, kindRun, 0); err != nil {
+// verifyRun verifies and decodes the first page of a run. Pointer and page must agree on the
+// run's length.
+func verifyRun(b []byte, r blobRef) (run, error) {
+	if err := verifyPage(b, r.ref, kindRun, 0); err != nil {
 		return run{}, err
 	}
-	got := run{next: getBlobRef(b[16:]), data: int(le.Uint32(b[36:])), rest: le.Uint32(b[40:])}
+	got := run{next: getBlobRef(b[16:]), dataBytes: int(le.Uint32(b[36:])), restCRC: le.Uint32(b[40:])}
 	if pageCount(b) != r.pages || got.next.valid() != r.more {
 		return run{}, fmt.Errorf("%w: page %d (run): %d pages, not what the pointer to it says", ErrDamaged, r.page, pageCount(b))
 	}
@@ -80,7 +80,7 @@ func fitsRun(b []byte, r blobRef) (run, error) {
 
 // readBlob returns size bytes of a blob from its start. ErrDamaged if it has
 // fewer, or, with whole, more.
-func (f *pages) readBlob(r blobRef, size int, whole bool) ([]byte, error) {
+func (f *pageReader) readBlob(r blobRef, size int, whole bool) ([]byte, error) {
 	if size > maxEntry {
 		return nil, fmt.Errorf("%w: page %d (run): the pointer to it says %d bytes", ErrDamaged, r.page, size)
 	}
@@ -95,16 +95,16 @@ func (f *pages) readBlob(r blobRef, size int, whole bool) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if len(out)+got.data > maxEntry {
+		if len(out)+got.dataBytes > maxEntry {
 			return nil, fmt.Errorf("%w: page %d (run): endless", ErrDamaged, first)
 		}
-		data := buf[runHead : runHead+got.data]
+		data := buf[runHead : runHead+got.dataBytes]
 		if out == nil && !r.more {
 			out = data // mostly it is all in one run
 			break
 		}
 		if out == nil {
-			out = make([]byte, 0, max(size, got.data))
+			out = make([]byte, 0, max(size, got.dataBytes))
 		}
 		out = append(out, data...)
 		if len(out) >= size && !whole || !r.more {
@@ -118,28 +118,28 @@ func (f *pages) readBlob(r blobRef, size int, whole bool) ([]byte, error) {
 	return out[:size], nil
 }
 
-// beginning returns the first bytes of a blob, size of them. If they lie in its first page it
-// reads no more.
-func (f *pages) beginning(r blobRef, size int) ([]byte, error) {
+// readBlobPrefix returns the first size bytes of a blob. It reads only the first page if that
+// suffices.
+func (f *pageReader) readBlobPrefix(r blobRef, size int) ([]byte, error) {
 	if size > PageSize-runHead {
 		return f.readBlob(r, size, false)
 	}
 	buf := make([]byte, PageSize)
 	var got run
-	err := f.readTwice(buf, r.page, func() (err error) {
-		got, err = fitsRun(buf, r)
+	err := f.readVerified(buf, r.page, func() (err error) {
+		got, err = verifyRun(buf, r)
 		return err
 	})
-	if err == nil && got.data < size {
+	if err == nil && got.dataBytes < size {
 		return f.readBlob(r, size, false)
 	}
 	return buf[runHead:][:size], err
 }
 
 // readRun fills buf with a whole run.
-func (f *pages) readRun(buf []byte, r blobRef) (got run, err error) {
-	err = f.readTwice(buf, r.page, func() error {
-		if got, err = fitsRun(buf[:PageSize], r); err == nil && checksum(buf[PageSize:]) != got.rest {
+func (f *pageReader) readRun(buf []byte, r blobRef) (got run, err error) {
+	err = f.readVerified(buf, r.page, func() error {
+		if got, err = verifyRun(buf[:PageSize], r); err == nil && checksum(buf[PageSize:]) != got.restCRC {
 			err = fmt.Errorf("%w: page %d (run): checksum of its %d pages", ErrDamaged, r.page, r.pages)
 		}
 		return err
@@ -148,7 +148,7 @@ func (f *pages) readRun(buf []byte, r blobRef) (got run, err error) {
 }
 
 // runsOf calls fn for every run of a blob, reading first pages only.
-func (f *pages) runsOf(r blobRef, fn func(page uint32, pages int)) error {
+func (f *pageReader) runsOf(r blobRef, fn func(page uint32, pages int)) error {
 	var buf [PageSize]byte
 	for {
 		fn(r.page, r.pages)
@@ -156,8 +156,8 @@ func (f *pages) runsOf(r blobRef, fn func(page uint32, pages int)) error {
 			return nil
 		}
 		var got run
-		if err := f.readTwice(buf[:], r.page, func() (err error) {
-			got, err = fitsRun(buf[:], r)
+		if err := f.readVerified(buf[:], r.page, func() (err error) {
+			got, err = verifyRun(buf[:], r)
 			return err
 		}); err != nil {
 			return err
@@ -173,7 +173,7 @@ type blobWriter struct {
 	ref        blobRef
 }
 
-// newBlob writes what a long key has behind its first bytes, then the value.
+// newBlob returns a writer for the part of key beyond maxInlineKey, followed by the value.
 func newBlob(key string, value []byte) *blobWriter {
 	b := &blobWriter{body: value}
 	if len(key) > maxInlineKey {
@@ -189,9 +189,9 @@ func (b *blobWriter) done() bool { return b.left == 0 }
 // next writes the run before the ones written so far.
 func (b *blobWriter) next(w *writer) error {
 	n := runPages(b.left)
-	page := w.takeRun(n)
-	data := min(b.left, runRoom(n))
-	buf, err := w.room(page, n)
+	page := w.allocateRun(n)
+	data := min(b.left, runCapacity(n))
+	buf, err := w.buffer(page, n)
 	if err != nil {
 		return err
 	}

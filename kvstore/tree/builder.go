@@ -2,11 +2,11 @@ package tree
 
 import "fmt"
 
-// sparse is below how many bytes a page counts as too empty: its neighbour is
-// merged into it. A leaf below half takes in what follows if that is read anyway.
+// A page with less than minFill bytes is merged with its right neighbour. A leaf with less than
+// halfFill bytes is merged only if that neighbour is rewritten anyway.
 const (
-	sparse = pageRoom / 4
-	half   = pageRoom / 2
+	minFill  = pageCapacity / 4
+	halfFill = pageCapacity / 2
 )
 
 // leafBuilder gathers the cells of the leaves that are being written, at most two
@@ -20,18 +20,18 @@ type leafBuilder struct {
 
 // leafCell is a cell in data.
 type leafCell struct {
-	at, n  int
-	blob   bool
-	known  bool   // digest is set
-	digest Digest // of the entry
-	long   []byte // the whole key, if it is longer than what the page holds
+	offset, size int
+	blob         bool
+	hasDigest    bool   // digest is set
+	digest       Digest // of the entry
+	longKey      []byte // the whole key, if it is longer than what the page holds
 }
 
 func (b *leafBuilder) size() int { return len(b.data) + 2*len(b.cells) }
 
-// add appends the cell that ends data; sum is the caller's.
+// add records the cell in data[from:]. The caller updates sum.
 func (b *leafBuilder) add(from int, c leafCell) {
-	c.at, c.n = from, len(b.data)-from
+	c.offset, c.size = from, len(b.data)-from
 	b.cells = append(b.cells, c)
 }
 
@@ -44,19 +44,19 @@ func (b *leafBuilder) addOld(page []byte, from, to int) {
 		at := cellOffset(page, i) + shift
 		if i > from {
 			last := &b.cells[len(b.cells)-1]
-			last.n = at - last.at
+			last.size = at - last.offset
 		}
-		b.cells = append(b.cells, leafCell{at: at, n: len(b.data) - at})
+		b.cells = append(b.cells, leafCell{offset: at, size: len(b.data) - at})
 	}
 }
 
 // key returns the whole key of a cell.
 func (b *leafBuilder) key(i int) []byte {
 	c := &b.cells[i]
-	if c.long != nil {
-		return c.long
+	if c.longKey != nil {
+		return c.longKey
 	}
-	cell := b.data[c.at : c.at+c.n]
+	cell := b.data[c.offset : c.offset+c.size]
 	n := int(le.Uint16(cell[1:]))
 	if cell[0] == formInline {
 		return cell[inlineHead : inlineHead+n]
@@ -64,29 +64,29 @@ func (b *leafBuilder) key(i int) []byte {
 	return cell[largeHead : largeHead+n]
 }
 
-// fill returns how many cells go on the first page, of about target bytes.
-func (b *leafBuilder) fill(target int) int {
+// cellsFitting returns how many cells go on the first page, of about target bytes.
+func (b *leafBuilder) cellsFitting(target int) int {
 	size := 0
 	for i := range b.cells {
-		size += b.cells[i].n + 2
-		if i > 0 && size > target || size > pageRoom {
+		size += b.cells[i].size + 2
+		if i > 0 && size > target || size > pageCapacity {
 			return i
 		}
 	}
 	return len(b.cells)
 }
 
-// take removes the first n cells.
-func (b *leafBuilder) take(n int) {
+// dropFirst removes the first n cells.
+func (b *leafBuilder) dropFirst(n int) {
 	if n == len(b.cells) {
 		*b = leafBuilder{data: b.data[:0], cells: b.cells[:0]}
 		return
 	}
-	cut := b.cells[n].at
+	cut := b.cells[n].offset
 	b.data = b.data[:copy(b.data, b.data[cut:])]
 	b.cells = b.cells[:copy(b.cells, b.cells[n:])]
 	for i := range b.cells {
-		b.cells[i].at -= cut
+		b.cells[i].offset -= cut
 	}
 }
 
@@ -101,18 +101,18 @@ func (b *branchBuilder) add(c branchCell) {
 	b.bytes += c.size()
 }
 
-func (b *branchBuilder) fill(target int) int {
+func (b *branchBuilder) cellsFitting(target int) int {
 	size := 0
 	for i := range b.cells {
 		size += b.cells[i].size()
-		if i > 1 && size > target || size > pageRoom {
+		if i > 1 && size > target || size > pageCapacity {
 			return i
 		}
 	}
 	return len(b.cells)
 }
 
-func (b *branchBuilder) take(n int) {
+func (b *branchBuilder) dropFirst(n int) {
 	for i := range n {
 		b.bytes -= b.cells[i].size()
 	}
@@ -121,34 +121,33 @@ func (b *branchBuilder) take(n int) {
 	b.cells = b.cells[:left]
 }
 
-// builder writes a tree from its leaves upward, in the order of the keys.
-type builder struct {
-	w        *writer
-	leaf     leafBuilder
-	branches []branchBuilder // [k] writes pages of level k+1
-	scratch  []byte
-	offer    bool        // put written leaves into the cache
-	blob     *blobWriter // of the new entry
-	digest   Digest      // of the new entry
+// treeBuilder writes a tree from its leaves upward, in the order of the keys.
+type treeBuilder struct {
+	w           *writer
+	leaf        leafBuilder
+	branches    []branchBuilder // [k] writes pages of level k+1
+	scratch     []byte
+	cacheLeaves bool        // put written leaves into the cache
+	blob        *blobWriter // not nil while the blob of a new entry is being written
+	digest      Digest      // of the new entry
 }
 
-// small reports whether a page that would have to be written now, at a level up to
-// that one, is too empty.
-func (b *builder) small(level int) bool {
-	if n := b.leaf.size(); n > 0 && n < sparse {
+// underfull reports whether flush(level) would write a page with less than minFill bytes.
+func (b *treeBuilder) underfull(level int) bool {
+	if n := b.leaf.size(); n > 0 && n < minFill {
 		return true
 	}
 	for k := 0; k < level && k < len(b.branches); k++ {
-		if n := b.branches[k].bytes; n > 0 && n < sparse {
+		if n := b.branches[k].bytes; n > 0 && n < minFill {
 			return true
 		}
 	}
 	return false
 }
 
-// child adds a pointer to a page of a level, which may be an untouched one: all
+// addChild adds a pointer to a page of a level, which may be an untouched one: all
 // that comes before it is written first.
-func (b *builder) child(level int, c branchCell) error {
+func (b *treeBuilder) addChild(level int, c branchCell) error {
 	if err := b.flush(level); err != nil {
 		return err
 	}
@@ -156,26 +155,26 @@ func (b *builder) child(level int, c branchCell) error {
 }
 
 // link adds a pointer to a page of a level to the level above.
-func (b *builder) link(level int, c branchCell) error {
+func (b *treeBuilder) link(level int, c branchCell) error {
 	for len(b.branches) <= level {
 		b.branches = append(b.branches, branchBuilder{})
 	}
 	up := &b.branches[level]
 	up.add(c)
-	if up.bytes > 2*pageRoom {
-		return b.branchPage(level, up.fill(pageRoom))
+	if up.bytes > 2*pageCapacity {
+		return b.writeBranch(level, up.cellsFitting(pageCapacity))
 	}
 	return nil
 }
 
 // flush writes what is gathered for the levels up to that one.
-func (b *builder) flush(level int) error {
+func (b *treeBuilder) flush(level int) error {
 	if err := b.flushLeaf(false); err != nil {
 		return err
 	}
 	for k := 0; k < level && k < len(b.branches); k++ {
 		for len(b.branches[k].cells) > 0 {
-			if err := b.branchPage(k, b.branches[k].fill(share(b.branches[k].bytes))); err != nil {
+			if err := b.writeBranch(k, b.branches[k].cellsFitting(evenFill(b.branches[k].bytes))); err != nil {
 				return err
 			}
 		}
@@ -185,13 +184,13 @@ func (b *builder) flush(level int) error {
 
 // flushLeaf writes the leaves that are gathered, about as full as each other, or, at
 // the end of the tree, where keys are appended, full from the left.
-func (b *builder) flushLeaf(last bool) error {
+func (b *treeBuilder) flushLeaf(last bool) error {
 	for len(b.leaf.cells) > 0 {
-		target := pageRoom
+		target := pageCapacity
 		if !last {
-			target = share(b.leaf.size())
+			target = evenFill(b.leaf.size())
 		}
-		if err := b.leafPage(b.leaf.fill(target)); err != nil {
+		if err := b.writeLeaf(b.leaf.cellsFitting(target)); err != nil {
 			return err
 		}
 	}
@@ -200,27 +199,27 @@ func (b *builder) flushLeaf(last bool) error {
 
 // endLeaf says that an old leaf, maybe the last one, is used up. Pages that end
 // where old ones did need no hashing.
-func (b *builder) endLeaf(last bool) error {
+func (b *treeBuilder) endLeaf(last bool) error {
 	switch size := b.leaf.size(); {
 	case size == 0 && b.leaf.sum != Digest{}:
 		return fmt.Errorf("%w: the pointer to a leaf has another content digest than its entries", ErrDamaged)
-	case size >= half:
+	case size >= halfFill:
 		return b.flushLeaf(last)
 	}
 	return nil
 }
 
-// share is how many bytes the next page should have so that all get about as much.
-func share(size int) int {
-	pages := (size + pageRoom - 1) / pageRoom
+// evenFill returns the bytes per page that spread size evenly over the fewest pages.
+func evenFill(size int) int {
+	pages := (size + pageCapacity - 1) / pageCapacity
 	return (size + pages - 1) / pages
 }
 
-// leafPage writes the first n cells.
-func (b *builder) leafPage(n int) error {
+// writeLeaf writes the first n cells.
+func (b *treeBuilder) writeLeaf(n int) error {
 	l := &b.leaf
-	page := b.w.take()
-	buf, err := b.w.room(page, 1)
+	page := b.w.allocate()
+	buf, err := b.w.buffer(page, 1)
 	if err != nil {
 		return err
 	}
@@ -230,13 +229,13 @@ func (b *builder) leafPage(n int) error {
 	for i := range n {
 		c := &l.cells[i]
 		le.PutUint16(buf[headerSize+2*i:], uint16(at))
-		at += copy(buf[at:], l.data[c.at:c.at+c.n])
+		at += copy(buf[at:], l.data[c.offset:c.offset+c.size])
 		ptr.overflow = ptr.overflow || c.blob
 	}
 	ptr.sum = b.sumOf(n)
 	l.sum = l.sum.Sub(ptr.sum)
 	ptr.ref = ref{page: page, crc: checksum(buf), ckpt: b.w.ckpt}
-	if b.offer {
+	if b.cacheLeaves {
 		b.cache(ptr.ref, buf)
 	}
 	cell := branchCell{ptr: ptr, sep: l.sep}
@@ -244,25 +243,25 @@ func (b *builder) leafPage(n int) error {
 		if l.sep, err = b.separate(l.key(n-1), l.key(n)); err != nil {
 			return err
 		}
-		l.take(n)
+		l.dropFirst(n)
 	} else {
-		l.take(n)
+		l.dropFirst(n)
 		l.sep = separator{}
 	}
 	return b.link(0, cell)
 }
 
-// sumOf is the digest of the first n cells. Only those that are not known are
-// hashed, and none if it is all of them.
-func (b *builder) sumOf(n int) Digest {
+// sumOf returns the digest of the first n cells. It hashes only cells without a digest, and
+// nothing if n covers all cells.
+func (b *treeBuilder) sumOf(n int) Digest {
 	if n == len(b.leaf.cells) {
 		return b.leaf.sum
 	}
 	var sum Digest
 	for i := range n {
 		c := &b.leaf.cells[i]
-		if !c.known {
-			cell := b.leaf.data[c.at : c.at+c.n]
+		if !c.hasDigest {
+			cell := b.leaf.data[c.offset : c.offset+c.size]
 			k := int(le.Uint16(cell[1:]))
 			c.digest, b.scratch = entryDigest(b.scratch, cell[inlineHead:inlineHead+k], cell[inlineHead+k:])
 		}
@@ -272,18 +271,18 @@ func (b *builder) sumOf(n int) Digest {
 }
 
 // separate makes the separator of two neighbours.
-func (b *builder) separate(left, right []byte) (separator, error) {
-	s := separator{key: append([]byte(nil), shortest(left, right)...)}
+func (b *treeBuilder) separate(left, right []byte) (separator, error) {
+	s := separator{key: append([]byte(nil), shortestSeparator(left, right)...)}
 	if len(s.key) <= maxInlineKey {
 		return s, nil
 	}
 	var err error
-	s.blob, err = b.blobOf(string(s.key), nil)
+	s.blob, err = b.writeBlob(string(s.key), nil)
 	return s, err
 }
 
-// blobOf writes the blob of a long key or a large value.
-func (b *builder) blobOf(key string, value []byte) (blobRef, error) {
+// writeBlob writes the blob of a long key or a large value.
+func (b *treeBuilder) writeBlob(key string, value []byte) (blobRef, error) {
 	blob := newBlob(key, value)
 	for !blob.done() {
 		if err := blob.next(b.w); err != nil {
@@ -293,11 +292,11 @@ func (b *builder) blobOf(key string, value []byte) (blobRef, error) {
 	return blob.ref, nil
 }
 
-// branchPage writes the first n cells of level k+1.
-func (b *builder) branchPage(k, n int) error {
+// writeBranch writes the first n cells of level k+1.
+func (b *treeBuilder) writeBranch(k, n int) error {
 	cells := b.branches[k].cells[:n]
-	page := b.w.take()
-	buf, err := b.w.room(page, 1)
+	page := b.w.allocate()
+	buf, err := b.w.buffer(page, 1)
 	if err != nil {
 		return err
 	}
@@ -315,20 +314,20 @@ func (b *builder) branchPage(k, n int) error {
 	ptr.ref = ref{page: page, crc: checksum(buf), ckpt: b.w.ckpt}
 	b.cache(ptr.ref, buf)
 	cell := branchCell{ptr: ptr, sep: cells[0].sep}
-	b.branches[k].take(n)
+	b.branches[k].dropFirst(n)
 	return b.link(k+1, cell)
 }
 
 // cache offers a written page, which a reader may want next.
-func (b *builder) cache(r ref, buf []byte) {
+func (b *treeBuilder) cache(r ref, buf []byte) {
 	if b.w.f.cache != nil {
 		b.w.f.cache.offer(b.w.f.tree, r, buf)
 	}
 }
 
-// root writes all that is left, and returns the pointer to the root and how many
+// finish writes all that is left, and returns the pointer to the root and how many
 // levels there are.
-func (b *builder) root() (branchCell, int, error) {
+func (b *treeBuilder) finish() (branchCell, int, error) {
 	if err := b.flushLeaf(true); err != nil {
 		return branchCell{}, 0, err
 	}
@@ -338,7 +337,7 @@ func (b *builder) root() (branchCell, int, error) {
 			return up.cells[0], k + 1, nil
 		}
 		for len(up.cells) > 0 {
-			if err := b.branchPage(k, up.fill(pageRoom)); err != nil {
+			if err := b.writeBranch(k, up.cellsFitting(pageCapacity)); err != nil {
 				return branchCell{}, 0, err
 			}
 			up = &b.branches[k] // they may have moved
@@ -348,7 +347,7 @@ func (b *builder) root() (branchCell, int, error) {
 }
 
 // empty reports whether nothing is gathered in branches[k] and above.
-func (b *builder) empty(k int) bool {
+func (b *treeBuilder) empty(k int) bool {
 	for ; k < len(b.branches); k++ {
 		if len(b.branches[k].cells) > 0 {
 			return false
@@ -357,19 +356,18 @@ func (b *builder) empty(k int) bool {
 	return true
 }
 
-// entry adds an entry.
-func (b *builder) entry(key string, value []byte) error {
-	b.begin(key, value)
+// addEntry adds an entry.
+func (b *treeBuilder) addEntry(key string, value []byte) error {
+	b.beginEntry(key, value)
 	for {
-		if done, err := b.proceed(key, value); done || err != nil {
+		if done, err := b.continueEntry(key, value); done || err != nil {
 			return err
 		}
 	}
 }
 
-// begin starts to add an entry; proceed goes on, one run of a blob at a time, until
-// it reports true.
-func (b *builder) begin(key string, value []byte) {
+// beginEntry starts to add an entry. The caller then calls continueEntry until it returns true.
+func (b *treeBuilder) beginEntry(key string, value []byte) {
 	if len(key)+len(value) > maxEntry {
 		assertf("an entry of %d bytes", len(key)+len(value))
 	}
@@ -379,9 +377,11 @@ func (b *builder) begin(key string, value []byte) {
 	}
 }
 
-func (b *builder) proceed(key string, value []byte) (bool, error) {
+// continueEntry writes at most one run of the entry's blob, so that a slice can end within a
+// large value. It reports whether the entry is complete.
+func (b *treeBuilder) continueEntry(key string, value []byte) (bool, error) {
 	l := &b.leaf
-	c := leafCell{known: true, digest: b.digest}
+	c := leafCell{hasDigest: true, digest: b.digest}
 	from := len(l.data)
 	if b.blob == nil {
 		l.data = appendInline(l.data, key, value)
@@ -390,7 +390,7 @@ func (b *builder) proceed(key string, value []byte) (bool, error) {
 			return false, err
 		}
 		if c.blob = true; len(key) > maxInlineKey {
-			c.long = []byte(key)
+			c.longKey = []byte(key)
 		}
 		l.data = appendLarge(l.data, key, len(value), c.digest, b.blob.ref)
 		b.blob = nil
@@ -401,9 +401,9 @@ func (b *builder) proceed(key string, value []byte) (bool, error) {
 }
 
 // spill writes a page when two are gathered.
-func (b *builder) spill() error {
-	if b.leaf.size() > 2*pageRoom {
-		return b.leafPage(b.leaf.fill(pageRoom))
+func (b *treeBuilder) spill() error {
+	if b.leaf.size() > 2*pageCapacity {
+		return b.writeLeaf(b.leaf.cellsFitting(pageCapacity))
 	}
 	return nil
 }

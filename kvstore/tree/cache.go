@@ -9,12 +9,12 @@ import "sync/atomic"
 // any of the set that its number hashes to. A reader pins a page by a
 // compare-and-swap on its word; only a page without pins is replaced, after a
 // second chance (CLOCK) if it was used since the hand came by. Nobody ever waits:
-// a reader that finds no room reads into memory of its own.
+// a reader that finds no free slot reads into memory of its own.
 type Cache struct {
 	arena []byte
 	words []atomic.Uint64
-	// what is in the page, besides its number. Written by the reader that has locked the word,
-	// read by all that have pinned it.
+	// ckpts and crcs identify the version of the page in each slot. They are written with the slot
+	// locked, and read with it pinned.
 	ckpts  []uint64
 	crcs   []uint32
 	hands  []atomic.Uint32 // one per set
@@ -155,7 +155,7 @@ func (c *Cache) publish(i int, tree uint64, r ref, pins uint64) {
 // drop gives a locked slot back empty.
 func (c *Cache) drop(i int) { c.words[i].Store(0) }
 
-// offer copies a page that was just written into the cache, if there is room.
+// offer copies a page that was just written into the cache, if a slot can be had.
 func (c *Cache) offer(tree uint64, r ref, buf []byte) {
 	if i := c.lock(tree, r); i >= 0 {
 		copy(c.slotBytes(i), buf)

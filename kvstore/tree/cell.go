@@ -1,10 +1,10 @@
 package tree
 
-// A leaf cell is one entry. Small ones stand in the leaf:
+// A leaf cell is one entry. Small ones are stored in the leaf:
 //
 //	+0 form u8 = 0 | +1 key length u16 | +3 value length u16 | key | value
 //
-// Large values (form 1) stand in a blob, and so does what long keys (form 2) have
+// Large values (form 1) are stored in a blob, and so does what long keys (form 2) have
 // behind their first 512 bytes, followed by the value. The digest is the entry's,
 // so that it can be subtracted without a read.
 //
@@ -13,7 +13,7 @@ package tree
 //
 // A branch cell is a child: the pointer to it, and a separator, which is not above
 // any key in it and above all keys before it. The first cell of a branch has an
-// empty one: the separator stands in the cell that points to the branch. A
+// empty one: the separator is stored in the cell that points to the branch. A
 // separator over 512 bytes has its rest in a blob (form 2).
 //
 //	+0 form u8 = 0 | +1 key bytes here u16 | +3 pointer 40 | +43 separator
@@ -30,7 +30,7 @@ const (
 
 	// maxInlineKey is how much of a key a page holds, in bytes.
 	maxInlineKey = 512
-	// maxInlineEntry is the longest key and value that stand in a leaf together, in
+	// maxInlineEntry is the longest key and value that are stored in a leaf together, in
 	// bytes. Three such entries fit.
 	maxInlineEntry = 1280
 	// maxEntry bounds key and value together, in bytes.
@@ -74,7 +74,7 @@ func leafCellLen(b []byte) int {
 	}
 }
 
-// leafEntry decodes cell i of a leaf that fits.
+// leafEntry decodes cell i of a verified leaf.
 func leafEntry(page []byte, i int) entry {
 	b := page[le.Uint16(page[headerSize+2*i:]):]
 	inline := int(le.Uint16(b[1:]))
@@ -88,7 +88,7 @@ func leafEntry(page []byte, i int) entry {
 		blob: getBlobRef(b[27:])}
 }
 
-// appendInline appends the cell of an entry that stands in the leaf.
+// appendInline appends the cell of an entry that is stored in the leaf.
 func appendInline(b []byte, key string, value []byte) []byte {
 	b = append(b, formInline)
 	b = le.AppendUint16(b, uint16(len(key)))
@@ -112,13 +112,13 @@ func appendLarge(b []byte, key string, valueLen int, digest Digest, blob blobRef
 	return append(b, inline...)
 }
 
-// isInline reports whether an entry stands in the leaf as a whole.
+// isInline reports whether an entry is stored in the leaf as a whole.
 func isInline(key string, value []byte) bool {
 	return len(key) <= maxInlineKey && len(key)+len(value) <= maxInlineEntry
 }
 
-// Apart reports whether an entry takes pages of its own beside its place in a leaf.
-func Apart(key string, value []byte) bool { return !isInline(key, value) }
+// NeedsBlob reports whether an entry takes pages of its own beside its place in a leaf.
+func NeedsBlob(key string, value []byte) bool { return !isInline(key, value) }
 
 // separator divides two neighbours. Two are the same only if they share the blob.
 type separator struct {
@@ -161,7 +161,7 @@ func branchCellLen(b []byte) int {
 	}
 }
 
-// child is a branch cell as it stands in the page.
+// child is a branch cell as it is stored in the page.
 type child struct {
 	ptr    pointer
 	key    []byte // the separator, or the first maxInlineKey bytes of it
@@ -169,7 +169,7 @@ type child struct {
 	blob   blobRef
 }
 
-// branchChild decodes cell i of a branch that fits.
+// branchChild decodes cell i of a verified branch.
 func branchChild(page []byte, i int) child {
 	b := page[le.Uint16(page[headerSize+2*i:]):]
 	inline := int(le.Uint16(b[1:]))
@@ -203,9 +203,9 @@ func appendBranch(b []byte, c *branchCell, first bool) []byte {
 	return append(b, key[:maxInlineKey]...)
 }
 
-// shortest returns the shortest separator of two keys, a < b: above a, not above b.
+// shortestSeparator returns the shortest separator of two keys, a < b: above a, not above b.
 // It is a slice of b.
-func shortest(a, b []byte) []byte {
+func shortestSeparator(a, b []byte) []byte {
 	n := min(len(a), len(b))
 	for i := range n {
 		if a[i] != b[i] {

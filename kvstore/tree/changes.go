@@ -10,8 +10,8 @@ type Bound struct {
 // Below returns the bound that ends just before key.
 func Below(key string) Bound { return Bound{Key: key, Some: true} }
 
-// above reports whether key lies below the bound.
-func (b Bound) above(key string) bool { return !b.Some || key < b.Key }
+// admits reports whether key lies below the bound.
+func (b Bound) admits(key string) bool { return !b.Some || key < b.Key }
 
 // Range holds the keys from Lo on that lie below Hi.
 type Range struct {

@@ -21,8 +21,8 @@ type Report struct {
 	FreePages uint64
 	Findings  []Finding // at most maxFindings
 	More      int       // findings beyond those
-	// Notes are what may be damage and may be the trace of a power loss: one meta slot
-	// that can't be read, or whose sync nobody saw return. The other one counts.
+	// Notes describe what may be damage or merely the trace of a power loss: one meta slot is
+	// unreadable, or its sync is not known to have returned. The other slot is used.
 	Notes []string
 }
 
@@ -33,23 +33,23 @@ func (r Report) Clean() bool { return len(r.Findings) == 0 }
 
 // checker walks over a whole file.
 type checker struct {
-	f        *pages
+	f        *pageReader
 	m        *metaPage
-	rep      Report
+	report   Report
 	seen     []uint64 // a bit per page
 	done     uint64
 	progress func(done, total uint64)
-	last     []byte // key
-	some     bool
+	lastKey  []byte // key
+	hasLast  bool
 	scratch  []byte
 }
 
-func (c *checker) wrong(page uint32, format string, args ...any) {
-	if len(c.rep.Findings) == maxFindings {
-		c.rep.More++
+func (c *checker) addFinding(page uint32, format string, args ...any) {
+	if len(c.report.Findings) == maxFindings {
+		c.report.More++
 		return
 	}
-	c.rep.Findings = append(c.rep.Findings, Finding{Page: uint64(page), Text: fmt.Sprintf(format, args...)})
+	c.report.Findings = append(c.report.Findings, Finding{Page: uint64(page), Text: fmt.Sprintf(format, args...)})
 }
 
 // Check verifies every page of a store file that nobody has open for writing:
@@ -68,30 +68,30 @@ func Check(d disk.Disk, path string, progress func(done, total uint64)) (Report,
 		return Report{}, fmt.Errorf("%s: %w", path, err)
 	}
 	newest := newestOf(&ms.slots)
-	c := &checker{f: &pages{file: file}, m: &ms.slots[newest], progress: progress}
-	c.rep.Meta, c.rep.Pages = c.m.Meta, uint64(c.m.pages)
+	c := &checker{f: &pageReader{file: file}, m: &ms.slots[newest], progress: progress}
+	c.report.Meta, c.report.Pages = c.m.Meta, uint64(c.m.pages)
 	c.seen = make([]uint64, c.m.pages/64+1)
 	c.claim(extent{0, firstPage}, "a meta page")
 	if other := ms.bad[1-newest]; other != nil {
-		c.rep.Notes = append(c.rep.Notes, fmt.Sprintf("meta slot %d can't be used: %v", 1-newest, other))
+		c.report.Notes = append(c.report.Notes, fmt.Sprintf("meta slot %d can't be used: %v", 1-newest, other))
 	}
-	if ms.doubt {
-		c.rep.Notes = append(c.rep.Notes, fmt.Sprintf("checkpoint %d does not count: its sync was never seen to return", ms.highest))
+	if ms.newestUnsynced {
+		c.report.Notes = append(c.report.Notes, fmt.Sprintf("checkpoint %d does not count: its sync was never seen to return", ms.highest))
 	}
 	c.tree()
 	c.free()
-	return c.rep, nil
+	return c.report, nil
 }
 
-// claim notes who has pages; nobody else may.
-func (c *checker) claim(e extent, who string) {
+// claim records that pages are used as role says. A page that is claimed twice is a finding.
+func (c *checker) claim(e extent, role string) {
 	for p := e.page; p < e.page+e.n; p++ {
 		if p >= c.m.pages {
-			c.wrong(p, "%s lies behind the end of the file", who)
+			c.addFinding(p, "%s lies behind the end of the file", role)
 			return
 		}
 		if c.seen[p/64]&(1<<(p%64)) != 0 {
-			c.wrong(p, "%s is in use or free elsewhere too", who)
+			c.addFinding(p, "%s is in use or free elsewhere too", role)
 			continue
 		}
 		c.seen[p/64] |= 1 << (p % 64)
@@ -107,7 +107,7 @@ func (c *checker) tree() {
 		return
 	}
 	got := c.page(c.m.root, c.m.height-1, nil, Bound{})
-	c.rep.Keys, c.rep.Sum = got.keys, got.sum
+	c.report.Keys, c.report.Sum = got.keys, got.sum
 }
 
 // page verifies a page and all below it, and returns what its pointer should say.
@@ -116,7 +116,7 @@ func (c *checker) page(ptr pointer, level int, lo []byte, hi Bound) pointer {
 	c.claim(extent{ptr.page, 1}, "a "+nodeKind(level).String())
 	buf := make([]byte, PageSize)
 	if err := c.f.read(buf, ptr.ref, nodeKind(level), level); err != nil {
-		c.wrong(ptr.page, "%v", err)
+		c.addFinding(ptr.page, "%v", err)
 		return ptr
 	}
 	if level == 0 {
@@ -125,7 +125,7 @@ func (c *checker) page(ptr pointer, level int, lo []byte, hi Bound) pointer {
 		c.branch(buf, level, &got, lo, hi)
 	}
 	if got.keys != ptr.keys || got.sum != ptr.sum || got.overflow != ptr.overflow {
-		c.wrong(ptr.page, "%v: %d keys with digest %v, the pointer says %d with %v", nodeKind(level), got.keys, got.sum, ptr.keys, ptr.sum)
+		c.addFinding(ptr.page, "%v: %d keys with digest %v, the pointer says %d with %v", nodeKind(level), got.keys, got.sum, ptr.keys, ptr.sum)
 	}
 	return got
 }
@@ -138,7 +138,7 @@ func (c *checker) branch(buf []byte, level int, got *pointer, lo []byte, hi Boun
 		if i > 0 {
 			key, err := c.f.fullKey(child.key, child.keyLen, child.blob)
 			if err != nil {
-				c.wrong(got.page, "%v", err)
+				c.addFinding(got.page, "%v", err)
 			}
 			if from = key; child.blob.valid() {
 				c.blob(child.blob)
@@ -164,29 +164,29 @@ func (c *checker) leaf(buf []byte, got *pointer, lo []byte, hi Bound) {
 		e := leafEntry(buf, i)
 		key, err := c.f.fullKey(e.key, e.keyLen, e.blob)
 		if err != nil {
-			c.wrong(got.page, "%v", err)
+			c.addFinding(got.page, "%v", err)
 			continue
 		}
 		switch {
-		case c.some && string(c.last) >= string(key):
-			c.wrong(got.page, "key %.40q follows %.40q", key, c.last)
-		case string(key) < string(lo) || !hi.above(string(key)):
-			c.wrong(got.page, "key %.40q lies outside of what the branch says", key)
+		case c.hasLast && string(c.lastKey) >= string(key):
+			c.addFinding(got.page, "key %.40q follows %.40q", key, c.lastKey)
+		case string(key) < string(lo) || !hi.admits(string(key)):
+			c.addFinding(got.page, "key %.40q lies outside of what the branch says", key)
 		}
-		c.last, c.some = append(c.last[:0], key...), true
+		c.lastKey, c.hasLast = append(c.lastKey[:0], key...), true
 		value := e.value
 		if e.form != formInline {
 			c.blob(e.blob)
 			got.overflow = true
 			if value, err = c.f.value(&e); err != nil {
-				c.wrong(got.page, "%v", err)
+				c.addFinding(got.page, "%v", err)
 				continue
 			}
 		}
 		var digest Digest
 		digest, c.scratch = EntryDigest(c.scratch, string(key), value)
 		if e.form != formInline && digest != e.digest {
-			c.wrong(got.page, "key %.40q: the value has another digest than its cell says", key)
+			c.addFinding(got.page, "key %.40q: the value has another digest than its cell says", key)
 		}
 		got.keys++
 		got.sum = got.sum.Add(digest)
@@ -196,29 +196,29 @@ func (c *checker) leaf(buf []byte, got *pointer, lo []byte, hi Bound) {
 func (c *checker) blob(r blobRef) {
 	err := c.f.runsOf(r, func(page uint32, n int) { c.claim(extent{page, uint32(n)}, "a run") })
 	if err != nil {
-		c.wrong(r.page, "%v", err)
+		c.addFinding(r.page, "%v", err)
 	}
 }
 
-// free walks over the lists, and looks for pages that nobody has.
+// free claims the pages of the free list, and reports pages that nothing has claimed.
 func (c *checker) free() {
-	l, err := c.f.readLists(c.m)
+	l, err := c.f.readFreeList(c.m)
 	if err != nil {
-		c.wrong(c.m.lists.page, "%v", err)
+		c.addFinding(c.m.freeList.page, "%v", err)
 		return
 	}
 	for _, r := range l.chain {
 		c.claim(extent{r.page, 1}, "a page of the lists")
 	}
-	for p := uint32(0); p < uint32(len(l.space.avail)*64); p++ {
-		if l.space.has(p) {
+	for p := uint32(0); p < uint32(len(l.allocator.avail)*64); p++ {
+		if l.allocator.isAvailable(p) {
 			c.claim(extent{p, 1}, "a free page")
 		}
 	}
-	for _, p := range l.space.pending {
+	for _, p := range l.allocator.pending {
 		c.claim(p.extent, "a free page")
 	}
-	c.rep.FreePages = l.space.count + l.space.waits
+	c.report.FreePages = l.allocator.availPages + l.allocator.pendingPages
 	for _, t := range l.toFree {
 		c.unlinked(t)
 	}
@@ -226,12 +226,12 @@ func (c *checker) free() {
 	for p := range c.m.pages {
 		if c.seen[p/64]&(1<<(p%64)) == 0 {
 			if lost++; lost <= 3 {
-				c.wrong(p, "neither in use nor free")
+				c.addFinding(p, "neither in use nor free")
 			}
 		}
 	}
 	if lost > 3 {
-		c.wrong(0, "%d pages are neither in use nor free", lost)
+		c.addFinding(0, "%d pages are neither in use nor free", lost)
 	}
 }
 
@@ -240,7 +240,7 @@ func (c *checker) unlinked(t subtree) {
 	c.claim(extent{t.page, 1}, "a page to be freed")
 	buf := make([]byte, PageSize)
 	if err := c.f.read(buf, t.ref, nodeKind(t.level), t.level); err != nil {
-		c.wrong(t.page, "%v", err)
+		c.addFinding(t.page, "%v", err)
 		return
 	}
 	for i := range pageCount(buf) {

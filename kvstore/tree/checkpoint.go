@@ -7,8 +7,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// How much a slice does before it syncs what it wrote, about: slicePages by default, 1
-// MiB, and for each page that it may write
+// A slice writes about slicePages pages (1 MiB) by default, then syncs. The other constants bound
+// its remaining work, per page that it may write.
 const (
 	slicePages = 256
 	pageVisits = 16  // pages read
@@ -19,36 +19,36 @@ const (
 // Checkpoint is a checkpoint that is being written. Its phases follow each other,
 // and a slice can end anywhere in them but in the last.
 type Checkpoint struct {
-	t     *Tree
-	meta  metaPage
-	slot  int
-	lists lists
-	w     writer
-	m     merge
-	group listsWriter
-	phase phase
-	total uint64
-	freed int    // pages of unlinked subtrees
-	ripe  uint64 // what was freed through this checkpoint may be used
-	cut   uint32
-	size  int64 // of the file, once done
-	tight bool  // see Tree.scarce
-	busy  bool  // changes come with it
-	done  bool
-	err   error
+	t               *Tree
+	meta            metaPage
+	slot            int      // the meta slot that it will overwrite
+	freeList        freeList // a copy of the tree's, so that an aborted checkpoint changes nothing
+	w               writer
+	merge           merge
+	group           freeListWriter
+	phase           phase
+	totalEdits      uint64
+	freedPages      int    // pages of unlinked subtrees
+	reusableThrough uint64 // pages freed by checkpoints up to this number may be reused
+	trimmedPages    uint32
+	size            int64 // of the file, once done
+	spaceLow        bool  // becomes Tree.spaceLow
+	hasChanges      bool  // false for a checkpoint of upkeep
+	done            bool
+	err             error
 }
 
 // phase is what the next step goes on with.
 type phase uint8
 
 const (
-	phasePrepare phase = iota // copy the lists
-	phaseMerge                // make the changes
-	phaseTop                  // write what is left of the new tree
-	phaseFree                 // walk over unlinked subtrees
-	phaseCompose              // decide what the lists say
-	phaseLists                // write them
-	phaseMeta                 // make it all durable
+	phasePrepare  phase = iota // copy the free list
+	phaseMerge                 // make the changes
+	phaseRoot                  // write what is left of the new tree
+	phaseFree                  // walk over unlinked subtrees
+	phaseCompose               // decide what the free list says
+	phaseFreeList              // write the free list
+	phaseMeta                  // make it all durable
 )
 
 // Run writes one slice: at most about Options.SlicePages, synced. The last slices
@@ -61,17 +61,17 @@ func (c *Checkpoint) Run() error {
 }
 
 func (c *Checkpoint) run() error {
-	c.m.visits = 0
-	for n := 0; c.phase != phaseMeta && n < pageSteps*c.t.slice && c.w.slice < c.t.slice && c.m.visits < pageVisits*c.t.slice; n++ {
-		over, err := c.step()
+	c.merge.pagesRead = 0
+	for n := 0; c.phase != phaseMeta && n < pageSteps*c.t.slicePages && c.w.unsynced < c.t.slicePages && c.merge.pagesRead < pageVisits*c.t.slicePages; n++ {
+		phaseDone, err := c.step()
 		if err != nil {
 			return err
 		}
-		if over {
+		if phaseDone {
 			c.phase++
 		}
 	}
-	if c.w.slice > 0 || c.phase == phaseMeta {
+	if c.w.unsynced > 0 || c.phase == phaseMeta {
 		if err := c.w.sync(); err != nil {
 			return err
 		}
@@ -89,18 +89,18 @@ func (c *Checkpoint) step() (bool, error) {
 		return true, c.prepare()
 	case phaseMerge:
 		return c.mergeStep()
-	case phaseTop:
-		return true, c.top()
+	case phaseRoot:
+		return true, c.writeRoot()
 	case phaseFree:
 		return c.freeStep()
 	case phaseCompose:
-		c.compose()
+		c.composeFreeList()
 		return true, nil
-	case phaseLists:
+	case phaseFreeList:
 		if len(c.group.pages) == 0 {
-			c.meta.lists = c.group.next
+			c.meta.freeList = c.group.next
 			for _, r := range c.group.chain {
-				c.lists.chain = append([]ref{r}, c.lists.chain...)
+				c.freeList.chain = append([]ref{r}, c.freeList.chain...)
 			}
 			return true, nil
 		}
@@ -110,23 +110,24 @@ func (c *Checkpoint) step() (bool, error) {
 	panic(fmt.Sprintf("tree: no step in phase %d", c.phase))
 }
 
-// prepare copies the lists. The owner leaves them alone meanwhile.
+// prepare copies the free list, which the owner doesn't change while a checkpoint runs, and
+// releases the pages that have become reusable.
 func (c *Checkpoint) prepare() error {
-	c.lists = c.t.lists.clone()
-	if !c.lists.space.ripen(c.ripe) {
+	c.freeList = c.t.freeList.clone()
+	if !c.freeList.allocator.releasePending(c.reusableThrough) {
 		return fmt.Errorf("%w: the lists say that a page is free twice", ErrDamaged)
 	}
 	return nil
 }
 
 func (c *Checkpoint) mergeStep() (bool, error) {
-	if !c.m.started {
-		return false, c.m.begin(c.t.newest().root, c.t.newest().height)
+	if !c.merge.started {
+		return false, c.merge.begin(c.t.newest().root, c.t.newest().height)
 	}
-	if uint64(c.lists.space.end) > maxPages {
+	if uint64(c.freeList.allocator.end) > maxPages {
 		return false, fmt.Errorf("tree: the store file has reached its limit of 16 TiB: %w", disk.ErrFull)
 	}
-	more, err := c.m.step()
+	more, err := c.merge.step()
 	return !more, err
 }
 
@@ -134,42 +135,42 @@ func (c *Checkpoint) mergeStep() (bool, error) {
 // below 2^32.
 const maxPages = 1<<32 - 1<<22
 
-// top writes what is left of the new tree.
-func (c *Checkpoint) top() error {
-	top, height, err := c.m.out.root()
+// writeRoot writes what is left of the new tree.
+func (c *Checkpoint) writeRoot() error {
+	top, height, err := c.merge.builder.finish()
 	if err != nil {
 		return err
 	}
 	c.meta.root, c.meta.height = top.ptr, height
-	if err := c.m.dropSep(top.sep); err != nil {
+	if err := c.merge.dropSep(top.sep); err != nil {
 		return err
 	}
-	return c.m.dropSep(c.m.out.leaf.sep)
+	return c.merge.dropSep(c.merge.builder.leaf.sep)
 }
 
 func (c *Checkpoint) freeStep() (bool, error) {
-	if len(c.lists.toFree) == 0 || c.freed >= freeBudget {
+	if len(c.freeList.toFree) == 0 || c.freedPages >= freeBudget {
 		return true, nil
 	}
-	n, err := c.m.freeNext()
-	c.freed += n
+	n, err := c.merge.freeNext()
+	c.freedPages += n
 	return false, err
 }
 
 // finish makes the checkpoint durable, and shortens the file if it may be.
 func (c *Checkpoint) finish() error {
-	c.meta.pages = c.lists.space.end
+	c.meta.pages = c.freeList.allocator.end
 	if err := c.writeMeta(); err != nil {
 		return err
 	}
 	for _, e := range c.w.freed {
-		c.lists.space.free(e, c.meta.ckpt)
+		c.freeList.allocator.free(e, c.meta.ckpt)
 	}
 	if err := c.shorten(); err != nil {
 		return fmt.Errorf("tree: the store file can't be cut: %w", syncError{err})
 	}
 	free, err := c.t.d.Free()
-	c.tight = err == nil && free < uint64(c.size)/scarcePart
+	c.spaceLow = err == nil && free < uint64(c.size)/lowSpaceDivisor
 	c.done = true
 	return nil
 }
@@ -179,18 +180,18 @@ func (c *Checkpoint) writeMeta() error {
 	if _, err := c.t.file.WriteAt(c.meta.encode(), int64(c.slot)*PageSize); err != nil {
 		return fmt.Errorf("tree: the meta page can't be written: %w", syncError{err})
 	}
-	for range 2 { // the second one tells of a failure that the first one hid
+	for range 2 { // some file systems report a failed sync only at the next one
 		if err := c.w.sync(); err != nil {
 			return err
 		}
 	}
 	// A write that fails here costs no more than a longer replay.
-	_, _ = c.t.file.WriteAt(encodeWord(c.meta.ckpt), 2*PageSize)
+	_, _ = c.t.file.WriteAt(encodeSyncMarker(c.meta.ckpt), 2*PageSize)
 	return nil
 }
 
-// shorten cuts off what lies behind the end that both metas know, a bounded piece at
-// a time. Nobody needs it, so nothing depends on when that is durable.
+// shorten truncates the file, by a bounded amount, towards the larger of the two metas' ends.
+// Neither meta refers to those pages, so the truncation needs no sync.
 func (c *Checkpoint) shorten() (err error) {
 	if c.size, err = c.t.file.Size(); err != nil {
 		return err
@@ -199,7 +200,7 @@ func (c *Checkpoint) shorten() (err error) {
 	if c.size <= end {
 		return nil
 	}
-	c.size = max(end, c.size-int64(pageCuts*c.t.slice)*PageSize)
+	c.size = max(end, c.size-int64(pageCuts*c.t.slicePages)*PageSize)
 	return c.t.file.Truncate(c.size)
 }
 
@@ -207,7 +208,9 @@ func (c *Checkpoint) shorten() (err error) {
 func (c *Checkpoint) Done() bool { return c.done }
 
 // Progress returns how many edits have been made, of how many.
-func (c *Checkpoint) Progress() (done, total uint64) { return min(c.m.made, c.total), c.total }
+func (c *Checkpoint) Progress() (done, total uint64) {
+	return min(c.merge.editsDone, c.totalEdits), c.totalEdits
+}
 
 // PagesWritten is the number of pages written so far, the meta page included.
 func (c *Checkpoint) PagesWritten() int { return c.w.written }

@@ -1,35 +1,35 @@
 package tree
 
 // Cursor walks over the entries in both directions. All moves report whether the
-// cursor stands on an entry then; if not, Err says whether that is the end (nil)
+// cursor is at an entry then; if not, Err says whether that is the end (nil)
 // or an error.
 //
 // It keeps a copy of each page on its path, so it holds nothing that would have to
 // be given back.
 type Cursor struct {
-	r     *Root
-	path  []frame // path[level]; level 0 is the leaf
-	valid bool
-	err   error
-	key   []byte
-	value []byte
-	have  bool // value is there
+	r           *Root
+	path        []pathElement // path[level]; level 0 is the leaf
+	valid       bool
+	err         error
+	key         []byte
+	value       []byte
+	valueLoaded bool // value belongs to the current entry
 }
 
-// frame is a page on the path and the place in it.
-type frame struct {
+// pathElement is a page on the path and the place in it.
+type pathElement struct {
 	buf []byte
 	ref ref
 	i   int
 }
 
-// Cursor returns a cursor that stands nowhere. It needs the root retained while it
+// Cursor returns a cursor that is unpositioned. It needs the root retained while it
 // is used, belongs to one goroutine, and needs no closing.
 func (r *Root) Cursor() *Cursor {
-	return &Cursor{r: r, path: make([]frame, r.meta.height)}
+	return &Cursor{r: r, path: make([]pathElement, r.meta.height)}
 }
 
-// open copies the page that ref means into the frame of a level.
+// open copies the page that ref points to into the path, unless it is there already.
 func (c *Cursor) open(ref ref, level int) bool {
 	f := &c.path[level]
 	if f.ref == ref && f.buf != nil {
@@ -57,20 +57,20 @@ func (c *Cursor) descend(level int, last bool) bool {
 			f.i = pageCount(f.buf) - 1
 		}
 	}
-	return c.stand()
+	return c.loadEntry()
 }
 
-// stand takes the entry in.
-func (c *Cursor) stand() bool {
+// loadEntry decodes the entry at the cursor's position. It leaves a large value unread.
+func (c *Cursor) loadEntry() bool {
 	f := &c.path[0]
 	b := f.buf[le.Uint16(f.buf[headerSize+2*f.i:]):]
 	if b[0] == formInline {
 		n, m := int(le.Uint16(b[1:])), int(le.Uint16(b[3:]))
 		c.key, c.value = b[inlineHead:inlineHead+n:inlineHead+n], b[inlineHead+n:inlineHead+n+m:inlineHead+n+m]
-		c.valid, c.have = true, true
+		c.valid, c.valueLoaded = true, true
 		return true
 	}
-	c.valid, c.have, c.value = false, false, nil
+	c.valid, c.valueLoaded, c.value = false, false, nil
 	e := leafEntry(f.buf, f.i)
 	if c.key, c.err = c.r.f.fullKey(e.key, e.keyLen, e.blob); c.err != nil {
 		return false
@@ -132,7 +132,7 @@ func (c *Cursor) SeekGE(key string) bool {
 		return false
 	}
 	c.path[0].i = i - 1
-	return c.forth()
+	return c.stepForward()
 }
 
 // SeekLT moves to the highest key below key.
@@ -142,20 +142,20 @@ func (c *Cursor) SeekLT(key string) bool {
 		return false
 	}
 	c.path[0].i = i
-	return c.back()
+	return c.stepBack()
 }
 
 // Next moves to the next higher key.
-func (c *Cursor) Next() bool { return c.valid && c.forth() }
+func (c *Cursor) Next() bool { return c.valid && c.stepForward() }
 
 // Prev moves to the next lower key.
-func (c *Cursor) Prev() bool { return c.valid && c.back() }
+func (c *Cursor) Prev() bool { return c.valid && c.stepBack() }
 
-func (c *Cursor) forth() bool {
+func (c *Cursor) stepForward() bool {
 	for level := range c.path {
 		if f := &c.path[level]; f.i+1 < pageCount(f.buf) {
 			if f.i++; level == 0 {
-				return c.stand()
+				return c.loadEntry()
 			}
 			return c.descend(level, false)
 		}
@@ -164,7 +164,7 @@ func (c *Cursor) forth() bool {
 	return false
 }
 
-func (c *Cursor) back() bool {
+func (c *Cursor) stepBack() bool {
 	for level := range c.path {
 		if f := &c.path[level]; f.i > 0 {
 			f.i--
@@ -175,22 +175,22 @@ func (c *Cursor) back() bool {
 	return false
 }
 
-// Valid reports whether the cursor stands on an entry.
+// Valid reports whether the cursor is at an entry.
 func (c *Cursor) Valid() bool { return c.valid }
 
 // Err returns the error that ended the walk.
 func (c *Cursor) Err() error { return c.err }
 
-// Key returns the key, which holds until the cursor moves. Only while Valid.
+// Key returns the key, which is valid until the cursor moves. Only while Valid.
 func (c *Cursor) Key() []byte { return c.key }
 
-// Value returns the value, which holds until the cursor moves; a large one is read
+// Value returns the value, which is valid until the cursor moves; a large one is read
 // now. nil after an error, which Err gives then too. Only while Valid.
 func (c *Cursor) Value() []byte {
-	if c.have || !c.valid {
+	if c.valueLoaded || !c.valid {
 		return c.value
 	}
-	c.have = true
+	c.valueLoaded = true
 	e := leafEntry(c.path[0].buf, c.path[0].i)
 	if c.value = e.value; e.form != formInline {
 		if c.value, c.err = c.r.f.value(&e); c.err != nil {
@@ -200,14 +200,14 @@ func (c *Cursor) Value() []byte {
 	return c.value
 }
 
-// Find returns the value without reading a large one. What lies in the page holds until the
+// Find returns the value without reading a large one. What lies in the page is valid until the
 // cursor moves. Only while Valid.
 func (c *Cursor) Find() Value {
-	if c.have {
+	if c.valueLoaded {
 		return ValueOf(c.value)
 	}
 	e := leafEntry(c.path[0].buf, c.path[0].i)
-	return c.r.f.found(&e)
+	return c.r.f.lazyValue(&e)
 }
 
 // ValueLen is the length of the value in bytes; it reads nothing.

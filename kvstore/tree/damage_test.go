@@ -50,17 +50,17 @@ func TestDamage_IsFoundAndNeverServed(t *testing.T) {
 func spare(p uint64, off int64) bool { return p == 2 && off%PageSize >= 20 }
 
 func freePages(t *testing.T, d disk.Disk) func(p uint64) bool {
-	o, err := look(d, file)
+	o, err := inspect(d, file)
 	require.NoError(t, err)
-	l, err := o.f.readLists(o.m)
+	l, err := o.f.readFreeList(o.m)
 	require.NoError(t, err)
 	return func(p uint64) bool {
-		for _, f := range l.space.pending {
+		for _, f := range l.allocator.pending {
 			if uint32(p) >= f.page && uint32(p) < f.page+f.n {
 				return true
 			}
 		}
-		return l.space.has(uint32(p))
+		return l.allocator.isAvailable(uint32(p))
 	}
 }
 
@@ -109,7 +109,7 @@ func TestRescue_GoesOnBehindDamage(t *testing.T) {
 	require.NoError(t, finish(tr, tr.Begin(metaAt(1), c)))
 	m = m.apply(c)
 	require.NoError(t, tr.Close())
-	o, err := look(d, file)
+	o, err := inspect(d, file)
 	require.NoError(t, err)
 	var first uint32 // leaf
 	require.NoError(t, o.walk(o.m.root.ref, o.m.height-1, func(page []byte, level int) error {
@@ -141,7 +141,7 @@ func TestRescue_GoesOnBehindDamagedValues(t *testing.T) {
 	c := &changes{edits: []Edit{{Key: "a"}, {Key: "large", Value: make([]byte, 20_000)}, {Key: long}, {Key: "z"}}}
 	require.NoError(t, finish(tr, tr.Begin(metaAt(1), c)))
 	require.NoError(t, tr.Close())
-	o, err := look(d, file)
+	o, err := inspect(d, file)
 	require.NoError(t, err)
 	require.NoError(t, o.walk(o.m.root.ref, 0, func(page []byte, _ int) error {
 		for _, i := range []int{1, 2} {

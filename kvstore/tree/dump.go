@@ -33,22 +33,23 @@ type FileStat struct {
 	Slots         [2]SlotStat
 }
 
-// opened is a store file that is only looked at.
-type opened struct {
+// inspection is a store file that is open for Stat, Rescue or Dump.
+type inspection struct {
 	metas
 	file disk.File
-	f    *pages
+	f    *pageReader
 	m    *metaPage
-	// damaged is told of pages that can't be read, and walk goes on; nil: it ends.
+	// damaged receives the errors of unreadable pages, which walk then skips. If it is nil, walk
+	// stops at the first one.
 	damaged func(error)
 }
 
-func look(d disk.Disk, path string) (*opened, error) {
+func inspect(d disk.Disk, path string) (*inspection, error) {
 	file, err := d.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("tree: %s: %w", path, err)
 	}
-	o := &opened{file: file, f: &pages{file: file}}
+	o := &inspection{file: file, f: &pageReader{file: file}}
 	if o.metas, err = readMetas(file); err != nil {
 		file.Close()
 		return nil, fmt.Errorf("%s: %w", path, err)
@@ -59,7 +60,7 @@ func look(d disk.Disk, path string) (*opened, error) {
 
 // Stat walks over a store file and counts.
 func Stat(d disk.Disk, path string) (FileStat, error) {
-	o, err := look(d, path)
+	o, err := inspect(d, path)
 	if err != nil {
 		return FileStat{}, err
 	}
@@ -74,11 +75,11 @@ func Stat(d disk.Disk, path string) (FileStat, error) {
 			st.Slots[k].Bad = o.bad[k].Error()
 		}
 	}
-	l, err := o.f.readLists(o.m)
+	l, err := o.f.readFreeList(o.m)
 	if err != nil {
 		return FileStat{}, err
 	}
-	st.FreePages, st.FreeListPages, st.ToFree = l.space.count+l.space.waits, uint64(len(l.chain)), uint64(len(l.toFree))
+	st.FreePages, st.FreeListPages, st.ToFree = l.allocator.availPages+l.allocator.pendingPages, uint64(len(l.chain)), uint64(len(l.toFree))
 	used := uint64(0)
 	err = o.walk(o.m.root.ref, o.m.height-1, func(page []byte, level int) error {
 		if level > 0 {
@@ -103,7 +104,7 @@ func Stat(d disk.Disk, path string) (FileStat, error) {
 }
 
 // walk calls fn with every page from the root on, each before those below it.
-func (o *opened) walk(r ref, level int, fn func(page []byte, level int) error) error {
+func (o *inspection) walk(r ref, level int, fn func(page []byte, level int) error) error {
 	if level < 0 {
 		return nil
 	}
@@ -130,7 +131,7 @@ func (o *opened) walk(r ref, level int, fn func(page []byte, level int) error) e
 // read, in order, and damaged with what can't: what stands behind a damaged page is still
 // there to be saved. fn may be nil.
 func Rescue(d disk.Disk, path string, begin func(Meta), fn func(key, value []byte) error, damaged func(error)) error {
-	o, err := look(d, path)
+	o, err := inspect(d, path)
 	if err != nil {
 		return err
 	}
@@ -163,7 +164,7 @@ func Rescue(d disk.Disk, path string, begin func(Meta), fn func(key, value []byt
 
 // Dump prints a store file: metas, pages, entries; values only if asked for.
 func Dump(w io.Writer, d disk.Disk, path string, values bool) error {
-	o, err := look(d, path)
+	o, err := inspect(d, path)
 	if err != nil {
 		return err
 	}
@@ -178,10 +179,10 @@ func Dump(w io.Writer, d disk.Disk, path string, values bool) error {
 		fmt.Fprintf(out, "meta %d checkpoint=%d instance=%d installed=%v keys=%d digest=%v pages=%d height=%d\n",
 			k, m.ckpt, m.Applied, m.Installed, m.root.keys, m.root.sum, m.pages, m.height)
 	}
-	if l, err := o.f.readLists(o.m); err != nil {
+	if l, err := o.f.readFreeList(o.m); err != nil {
 		fmt.Fprintf(out, "lists: %v\n", err)
 	} else {
-		fmt.Fprintf(out, "lists pages=%d free=%d waiting=%d to_free=%d\n", len(l.chain), l.space.count, l.space.waits, len(l.toFree))
+		fmt.Fprintf(out, "lists pages=%d free=%d waiting=%d to_free=%d\n", len(l.chain), l.allocator.availPages, l.allocator.pendingPages, len(l.toFree))
 	}
 	err = o.walk(o.m.root.ref, o.m.height-1, func(page []byte, level int) error {
 		return o.dumpPage(out, page, level, values)
@@ -192,7 +193,7 @@ func Dump(w io.Writer, d disk.Disk, path string, values bool) error {
 	return err
 }
 
-func (o *opened) dumpPage(out io.Writer, page []byte, level int, values bool) error {
+func (o *inspection) dumpPage(out io.Writer, page []byte, level int, values bool) error {
 	fmt.Fprintf(out, "page %d %v level=%d cells=%d checkpoint=%d\n", le.Uint32(page[4:]), kind(page[0]), level, pageCount(page), le.Uint64(page[8:]))
 	for i := range pageCount(page) {
 		if level > 0 {

@@ -8,7 +8,7 @@ import (
 
 // A chain of lists whose checksums hold but whose words can't be is refused with the
 // reason, and never makes a page free that is in use.
-func TestLists_WordsThatCannotBeAreRefused(t *testing.T) {
+func TestFreeList_InvalidWordsAreRefused(t *testing.T) {
 	const end = 100
 	ext := func(tag uint64, page, n uint32) uint64 { return extentWord(tag, extent{page, n}) }
 	for name, c := range map[string]struct { // every case stands alone
@@ -18,10 +18,10 @@ func TestLists_WordsThatCannotBeAreRefused(t *testing.T) {
 		"a meta page is free":        {"pages that can't be", []uint64{ext(wordFreed, 1, 1)}},
 		"no pages":                   {"pages that can't be", []uint64{ext(wordFreed, 5, 0)}},
 		"beyond the end":             {"pages that can't be", []uint64{ext(wordFreed, 99, 2)}},
-		"taken, but in use":          {"taken pages that were not free", []uint64{ext(wordTaken, 5, 1)}},
-		"partly free":                {"taken pages that were not free", []uint64{word(wordAt, 0), ext(wordFreed, 5, 1), ext(wordTaken, 5, 2)}},
-		"free twice at once":         {"a page is free twice", []uint64{word(wordAt, 0), ext(wordFreed, 5, 3), ext(wordFreed, 7, 1)}},
-		"free twice when ripe":       {"a page is free twice", []uint64{word(wordAt, 3), ext(wordFreed, 5, 1), ext(wordFreed, 5, 1), word(wordRipe, 3)}},
+		"taken, but in use":          {"taken pages that were not free", []uint64{ext(wordAllocated, 5, 1)}},
+		"partly free":                {"taken pages that were not free", []uint64{word(wordFreedBy, 0), ext(wordFreed, 5, 1), ext(wordAllocated, 5, 2)}},
+		"free twice at once":         {"a page is free twice", []uint64{word(wordFreedBy, 0), ext(wordFreed, 5, 3), ext(wordFreed, 7, 1)}},
+		"free twice when ripe":       {"a page is free twice", []uint64{word(wordFreedBy, 3), ext(wordFreed, 5, 1), ext(wordFreed, 5, 1), word(wordReusable, 3)}},
 		"fewer bits than said":       {"free pages that can't be", []uint64{word(wordBits, 2), 1 << 5}},
 		"more bits than pages":       {"free pages that can't be", []uint64{word(wordBits, 3), 0, 0, 0}},
 		"a bit behind the end":       {"free pages that can't be", []uint64{word(wordBits, 2), 0, 1 << (end - 64)}},
@@ -29,17 +29,17 @@ func TestLists_WordsThatCannotBeAreRefused(t *testing.T) {
 		"half a subtree":             {"cut off", []uint64{word(wordToFree, 1), 5}},
 		"a kind of no version so fa": {"a word of an unknown kind", []uint64{word(7, 0)}},
 	} {
-		l := lists{space: space{end: end}}
-		require.Equal(t, c.want, l.play(group{ckpt: 4, words: c.words}, true), name)
+		l := freeList{allocator: allocator{end: end}}
+		require.Equal(t, c.want, l.replay(group{ckpt: 4, words: c.words}, true), name)
 	}
 }
 
-func TestLists_SubtreesToFreeRoundTrip(t *testing.T) {
+func TestFreeList_SubtreesToFreeRoundTrip(t *testing.T) {
 	want := []subtree{{ref: ref{page: 5, crc: 0xfedcba98, ckpt: 3}, level: 2, overflow: true}, {ref: ref{page: 7, ckpt: 1}}}
-	words := (&lists{toFree: want}).toFreeWords(nil)
+	words := (&freeList{toFree: want}).toFreeWords(nil)
 	for _, newest := range []bool{true, false} {
-		l := lists{space: space{end: 10}}
-		require.Empty(t, l.play(group{ckpt: 4, words: words}, newest))
+		l := freeList{allocator: allocator{end: 10}}
+		require.Empty(t, l.replay(group{ckpt: 4, words: words}, newest))
 		if newest {
 			require.Equal(t, want, l.toFree)
 		} else {
@@ -49,7 +49,7 @@ func TestLists_SubtreesToFreeRoundTrip(t *testing.T) {
 }
 
 // Cells are judged before anything in them is believed.
-func TestCells_ThatCannotBeAreNoCells(t *testing.T) {
+func TestCells_MalformedOnesAreRefused(t *testing.T) {
 	blob := blobRef{ref: ref{page: 9, ckpt: 1}, pages: 1}
 	leaf := func(form byte, inline uint16, keyLen, valueLen uint32, r blobRef) []byte {
 		b := make([]byte, largeHead+maxInlineKey)
@@ -101,7 +101,7 @@ func TestCells_ThatCannotBeAreNoCells(t *testing.T) {
 	}
 }
 
-func TestPages_WhoseInsideCannotBeAreRefused(t *testing.T) {
+func TestPages_MalformedOnesAreRefused(t *testing.T) {
 	page := func(cells int) []byte {
 		b := make([]byte, PageSize)
 		le.PutUint16(b[2:], uint16(cells))
@@ -115,7 +115,7 @@ func TestPages_WhoseInsideCannotBeAreRefused(t *testing.T) {
 	require.Equal(t, "unknown kind", layout(page(1), kind(99)))
 }
 
-func TestMeta_PagesThatCannotBeAreDamaged(t *testing.T) {
+func TestMeta_InvalidPagesAreDamaged(t *testing.T) {
 	good := metaPage{ckpt: 3, pages: 10}
 	for name, spoil := range map[string]func(*metaPage){ // every case stands alone
 		"no checkpoint":        func(m *metaPage) { m.ckpt = 0 },

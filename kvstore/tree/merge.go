@@ -1,31 +1,31 @@
 package tree
 
-// merge walks over the tree in the order of the keys and makes the changes: what
-// they don't touch is taken over by its pointer, what they do is written anew. What
-// it knows between two steps is one path, so a slice can end anywhere.
+// merge walks the old tree in key order and applies the changes. It reuses untouched subtrees by
+// their pointers and rewrites the rest. Its state between two steps is one path, so a slice can
+// end after any step.
 type merge struct {
-	f     *pages
-	w     *writer
-	out   builder
-	lists *lists
-	stack []source // branches on the way, the root first
-	leaf  leafSource
+	f        *pageReader
+	w        *writer
+	builder  treeBuilder
+	freeList *freeList
+	stack    []oldBranch // branches on the way, the root first
+	leaf     oldLeaf
 
-	cleared []Range
-	edits   Edits
-	edit    Edit
-	more    bool // edit is one that is still to be made
-	made    uint64
-	started bool
-	visits  int // pages read in this slice
+	cleared   []Range
+	edits     Edits
+	edit      Edit
+	hasEdit   bool // edit is valid and not yet applied
+	editsDone uint64
+	started   bool
+	pagesRead int // pages read in this slice
 
-	page   []byte // room for one
-	leaves ahead
-	move   *mover // moves pages down; nil: none
+	page   []byte // buffer for one page
+	leaves readAhead
+	mover  *mover // nil unless the checkpoint vacuums
 }
 
-// source is a branch page whose children are being visited.
-type source struct {
+// oldBranch is a branch page whose children are being visited.
+type oldBranch struct {
 	buf   []byte
 	level int
 	i     int
@@ -33,23 +33,23 @@ type source struct {
 	hi    Bound     // where the next page begins
 }
 
-// leafSource is a leaf that is being merged, or the place where an unlinked subtree
+// oldLeaf is a leaf that is being merged, or the place where an unlinked subtree
 // was.
-type leafSource struct {
-	active bool
-	ptr    pointer
-	buf    []byte
-	n, i   int       // entries, and the next one to be looked at
-	sep    separator // the output's once begun
-	hi     Bound
-	begun  bool // it can't stay as it is
+type oldLeaf struct {
+	merging   bool // false between two leaves
+	ptr       pointer
+	buf       []byte
+	n, i      int       // entries, and the next one to be looked at
+	sep       separator // handed to the builder when rewriting begins
+	hi        Bound
+	rewriting bool // the old page is freed, and its entries go to the builder
 }
 
-// nextEdit takes the next edit in.
+// nextEdit advances to the next edit.
 func (m *merge) nextEdit() {
 	last := m.edit.Key
-	m.edit, m.more = m.edits.Next()
-	if m.made++; m.more && m.edit.Key <= last {
+	m.edit, m.hasEdit = m.edits.Next()
+	if m.editsDone++; m.hasEdit && m.edit.Key <= last {
 		assertf("edits don't ascend: %q, then %q", last, m.edit.Key)
 	}
 }
@@ -58,7 +58,7 @@ func (m *merge) nextEdit() {
 func (m *merge) begin(root pointer, height int) error {
 	m.started = true
 	if m.edits != nil {
-		m.edit, m.more = m.edits.Next()
+		m.edit, m.hasEdit = m.edits.Next()
 	}
 	if height == 0 {
 		m.insertHere(separator{}, Bound{})
@@ -70,10 +70,10 @@ func (m *merge) begin(root pointer, height int) error {
 // step goes on a little; false when there is nothing left to do.
 func (m *merge) step() (bool, error) {
 	switch {
-	case m.leaf.active:
+	case m.leaf.merging:
 		return true, m.stepLeaf()
 	case len(m.stack) == 0:
-		if m.more {
+		if m.hasEdit {
 			assertf("edits from %q on are left over", m.edit.Key)
 		}
 		return false, nil
@@ -111,19 +111,19 @@ func (m *merge) visit(ptr pointer, level int, sep separator, hi Bound) error {
 	for len(m.cleared) > 0 && m.cleared[0].Hi.Some && m.cleared[0].Hi.Key <= string(sep.key) {
 		m.cleared = m.cleared[1:]
 	}
-	edited := m.more && hi.above(m.edit.Key)
-	gone := len(m.cleared) > 0 && hi.above(m.cleared[0].Lo)
+	edited := m.hasEdit && hi.admits(m.edit.Key)
+	cleared := len(m.cleared) > 0 && hi.admits(m.cleared[0].Lo)
 	switch {
-	case gone && m.cleared[0].Lo <= string(sep.key) && covers(m.cleared[0].Hi, hi):
+	case cleared && m.cleared[0].Lo <= string(sep.key) && covers(m.cleared[0].Hi, hi):
 		m.unlink(ptr, level)
 		m.insertHere(sep, hi)
 		return nil
-	case m.out.small(level) || m.moves(ptr, level, sep, hi):
+	case m.builder.underfull(level) || m.mustMove(ptr, level, sep, hi):
 		return m.open(ptr, level, sep, hi, true)
-	case edited || gone:
+	case edited || cleared:
 		return m.open(ptr, level, sep, hi, false)
 	default:
-		return m.out.child(level, branchCell{ptr: ptr, sep: sep})
+		return m.builder.addChild(level, branchCell{ptr: ptr, sep: sep})
 	}
 }
 
@@ -133,7 +133,7 @@ func covers(end, hi Bound) bool { return !end.Some || hi.Some && hi.Key <= end.K
 // open goes into a page. A branch is written anew; a leaf only if it must be, or if
 // something in it changes.
 func (m *merge) open(ptr pointer, level int, sep separator, hi Bound, must bool) error {
-	m.visits++
+	m.pagesRead++
 	if level == 0 {
 		return m.openLeaf(ptr, sep, hi, must)
 	}
@@ -142,7 +142,7 @@ func (m *merge) open(ptr pointer, level int, sep separator, hi Bound, must bool)
 		return err
 	}
 	m.w.free(ptr.page, 1)
-	m.stack = append(m.stack, source{buf: buf, level: level, lo: sep, hi: hi})
+	m.stack = append(m.stack, oldBranch{buf: buf, level: level, lo: sep, hi: hi})
 	return nil
 }
 
@@ -151,34 +151,34 @@ func (m *merge) openLeaf(ptr pointer, sep separator, hi Bound, must bool) error 
 	if err != nil {
 		return err
 	}
-	m.out.offer = cached // its successor is as likely to be read
-	m.leaf = leafSource{active: true, ptr: ptr, buf: m.page, n: pageCount(m.page), sep: sep, hi: hi}
+	m.builder.cacheLeaves = cached // its successor is as likely to be read
+	m.leaf = oldLeaf{merging: true, ptr: ptr, buf: m.page, n: pageCount(m.page), sep: sep, hi: hi}
 	if must {
 		return m.beginLeaf()
 	}
 	return nil
 }
 
-// insertHere makes the edits below hi where there is nothing.
+// insertHere begins an empty leaf for the edits below hi, in a range without old entries.
 func (m *merge) insertHere(sep separator, hi Bound) {
-	m.leaf = leafSource{active: true, sep: sep, hi: hi}
+	m.leaf = oldLeaf{merging: true, sep: sep, hi: hi}
 }
 
 // beginLeaf hands the leaf over to the output, entry by entry.
 func (m *merge) beginLeaf() error {
 	l := &m.leaf
-	if l.begun {
+	if l.rewriting {
 		return nil
 	}
-	l.begun = true
+	l.rewriting = true
 	if l.ptr.page != 0 {
 		m.w.free(l.ptr.page, 1)
-		m.out.leaf.sum = m.out.leaf.sum.Add(l.ptr.sum)
+		m.builder.leaf.sum = m.builder.leaf.sum.Add(l.ptr.sum)
 	}
 	// The separator is used if nothing was gathered before, else it is not needed.
 	drop := l.sep
-	if len(m.out.leaf.cells) == 0 {
-		drop, m.out.leaf.sep = m.out.leaf.sep, l.sep
+	if len(m.builder.leaf.cells) == 0 {
+		drop, m.builder.leaf.sep = m.builder.leaf.sep, l.sep
 	}
 	return m.dropSep(drop)
 }
@@ -186,10 +186,10 @@ func (m *merge) beginLeaf() error {
 // stepLeaf makes the next edit of the leaf, or a part of it.
 func (m *merge) stepLeaf() error {
 	l := &m.leaf
-	if m.out.blob != nil {
+	if m.builder.blob != nil {
 		return m.finishEdit()
 	}
-	if !m.more || !l.hi.above(m.edit.Key) {
+	if !m.hasEdit || !l.hi.admits(m.edit.Key) {
 		return m.endLeaf()
 	}
 	to, equal := l.i, false
@@ -206,7 +206,7 @@ func (m *merge) stepLeaf() error {
 	if err := m.clearTo(to); err != nil {
 		return err
 	}
-	if err := m.takeOver(to); err != nil {
+	if err := m.copyEntries(to); err != nil {
 		return err
 	}
 	if equal {
@@ -221,13 +221,13 @@ func (m *merge) stepLeaf() error {
 	if err := m.beginLeaf(); err != nil {
 		return err
 	}
-	m.out.begin(m.edit.Key, m.edit.Value)
+	m.builder.beginEntry(m.edit.Key, m.edit.Value)
 	return m.finishEdit()
 }
 
 // finishEdit writes what is left of a new entry, one run at most.
 func (m *merge) finishEdit() error {
-	done, err := m.out.proceed(m.edit.Key, m.edit.Value)
+	done, err := m.builder.continueEntry(m.edit.Key, m.edit.Value)
 	if err == nil && done {
 		m.nextEdit()
 	}
@@ -240,15 +240,15 @@ func (m *merge) endLeaf() error {
 	if err := m.clearTo(l.n); err != nil {
 		return err
 	}
-	l.active = false
-	if l.begun {
-		if err := m.takeOver(l.n); err != nil {
+	l.merging = false
+	if l.rewriting {
+		if err := m.copyEntries(l.n); err != nil {
 			return err
 		}
-		return m.out.endLeaf(!l.hi.Some)
+		return m.builder.endLeaf(!l.hi.Some)
 	}
 	if l.n > 0 {
-		return m.out.child(0, branchCell{ptr: l.ptr, sep: l.sep})
+		return m.builder.addChild(0, branchCell{ptr: l.ptr, sep: l.sep})
 	}
 	return m.dropSep(l.sep)
 }
@@ -257,7 +257,7 @@ func (m *merge) endLeaf() error {
 // over those before them.
 func (m *merge) clearTo(to int) error {
 	l := &m.leaf
-	if l.i == to || len(m.cleared) == 0 || !l.hi.above(m.cleared[0].Lo) {
+	if l.i == to || len(m.cleared) == 0 || !l.hi.admits(m.cleared[0].Lo) {
 		return nil
 	}
 	for i := l.i; i < to; i++ {
@@ -269,7 +269,7 @@ func (m *merge) clearTo(to int) error {
 		if !m.clears(key) {
 			continue
 		}
-		if err := m.takeOver(i); err != nil {
+		if err := m.copyEntries(i); err != nil {
 			return err
 		}
 		if err := m.remove(); err != nil {
@@ -296,17 +296,17 @@ func (m *merge) remove() error {
 	e := leafEntry(l.buf, l.i)
 	l.i++
 	if e.form != formInline {
-		m.out.leaf.sum = m.out.leaf.sum.Sub(e.digest)
+		m.builder.leaf.sum = m.builder.leaf.sum.Sub(e.digest)
 		return m.freeBlob(e.blob)
 	}
 	var digest Digest
-	digest, m.out.scratch = entryDigest(m.out.scratch, e.key, e.value)
-	m.out.leaf.sum = m.out.leaf.sum.Sub(digest)
+	digest, m.builder.scratch = entryDigest(m.builder.scratch, e.key, e.value)
+	m.builder.leaf.sum = m.builder.leaf.sum.Sub(digest)
 	return nil
 }
 
-// takeOver takes over the entries before index to as they are.
-func (m *merge) takeOver(to int) error {
+// copyEntries copies the old leaf's entries before index to into the builder.
+func (m *merge) copyEntries(to int) error {
 	l := &m.leaf
 	if l.i == to {
 		return nil
@@ -315,33 +315,33 @@ func (m *merge) takeOver(to int) error {
 		return err
 	}
 	for ; l.ptr.overflow && l.i < to; l.i++ {
-		if err := m.takeOverOne(); err != nil {
+		if err := m.copyEntry(); err != nil {
 			return err
 		}
 	}
 	if l.i < to {
-		m.out.leaf.addOld(l.buf, l.i, to)
+		m.builder.leaf.addOld(l.buf, l.i, to)
 		l.i = to
 	}
-	return m.out.spill()
+	return m.builder.spill()
 }
 
-// takeOverOne takes over an entry that may have a blob, which may have to move.
-func (m *merge) takeOverOne() error {
+// copyEntry copies one entry into the builder. Vacuum may move its blob.
+func (m *merge) copyEntry() error {
 	page, i := m.leaf.buf, m.leaf.i
 	e := leafEntry(page, i)
-	l := &m.out.leaf
+	l := &m.builder.leaf
 	if e.form == formInline {
 		l.addOld(page, i, i+1)
-		return m.out.spill()
+		return m.builder.spill()
 	}
-	c := leafCell{blob: true, known: true, digest: e.digest}
+	c := leafCell{blob: true, hasDigest: true, digest: e.digest}
 	if e.form == formLong {
 		key, err := m.f.fullKey(e.key, e.keyLen, e.blob)
 		if err != nil {
 			return err
 		}
-		c.long = key
+		c.longKey = key
 	}
 	if moved, err := m.moveBlob(&e, c); moved || err != nil {
 		return err
@@ -349,7 +349,7 @@ func (m *merge) takeOverOne() error {
 	from := len(l.data)
 	l.data = append(l.data, page[cellOffset(page, i):cellOffset(page, i+1)]...)
 	l.add(from, c)
-	return m.out.spill()
+	return m.builder.spill()
 }
 
 // dropSep frees what a separator has outside of its page.

@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// The first two pages are the meta slots; the third is explained below. Checkpoints take turns with them; the
-// one with the higher number counts, if its checksum is right.
+// The first two pages are the meta slots, and the third is the sync marker. Checkpoints alternate
+// between the slots; readMetas decides which one is used.
 //
 //	+0  magic 8 | +8 version u32 | +12 flags u32 (1: installed) | +16 checkpoint u64 | +24 applied u64
 //	+32 root pointer 40 | +72 height u32 | +76 pages u32 | +80 lists ref 16
@@ -30,7 +30,7 @@ var metaMagic = []byte("ARKTREE\n")
 // Begins reports whether b is how a store's file begins.
 func Begins(b []byte) bool { return bytes.HasPrefix(b, metaMagic) }
 
-// Meta says what a checkpoint is of.
+// Meta describes the state that a checkpoint holds.
 type Meta struct {
 	Applied   core.Instance // the instance after which this is the state
 	Installed bool          // it came by a snapshot, not from the own log
@@ -40,11 +40,11 @@ type Meta struct {
 // metaPage is a decoded meta slot.
 type metaPage struct {
 	Meta
-	ckpt   uint64 // 0: the slot is bad
-	root   pointer
-	height int
-	pages  uint32
-	lists  ref
+	ckpt     uint64 // 0: the slot is bad
+	root     pointer
+	height   int
+	pages    uint32
+	freeList ref
 }
 
 func (m *metaPage) encode() []byte {
@@ -62,7 +62,7 @@ func (m *metaPage) encode() []byte {
 	m.root.put(b[32:])
 	le.PutUint32(b[72:], uint32(m.height))
 	le.PutUint32(b[76:], m.pages)
-	m.lists.put(b[80:])
+	m.freeList.put(b[80:])
 	le.PutUint32(b[96:], uint32(len(m.State)))
 	copy(b[metaState:], m.State)
 	le.PutUint32(b[metaCRC:], checksum(b[:metaCRC]))
@@ -84,7 +84,7 @@ func decodeMeta(b []byte) (metaPage, error) {
 		return metaPage{}, fmt.Errorf("%w: version %d, this program reads %d; start the newer program", ErrNewer, le.Uint32(b[8:]), metaVersion)
 	}
 	m := metaPage{ckpt: le.Uint64(b[16:]), root: getPointer(b[32:]), height: int(le.Uint32(b[72:])),
-		pages: le.Uint32(b[76:]), lists: getRef(b[80:])}
+		pages: le.Uint32(b[76:]), freeList: getRef(b[80:])}
 	n := le.Uint32(b[96:])
 	if m.ckpt == 0 || n > MaxState || m.pages < firstPage || m.height > maxHeight || (m.height == 0) != (m.root.page == 0) {
 		return metaPage{}, fmt.Errorf("%w: a meta page that can't be", ErrDamaged)
@@ -94,68 +94,65 @@ func decodeMeta(b []byte) (metaPage, error) {
 	return m, nil
 }
 
-// metas is what the first pages say.
+// metas is the decoded head of the file: both meta slots, checked against the sync marker.
 type metas struct {
 	slots [2]metaPage
 	bad   [2]error
 	size  int64 // of the file
-	// unread has an error for each of the first pages that the drive can't read.
-	unread [firstPage]error
-	// highest is the number of the newest checkpoint that was ever begun here, as far
-	// as one can see.
-	highest uint64
-	doubt   bool // the newest slot was dropped: nobody knows whether it was ever synced
-	// passed are the first pages that have something that doesn't count.
-	passed [firstPage]bool
+	// readErrs has an error for each head page that the drive can't read.
+	readErrs [firstPage]error
+	// highest is the highest checkpoint number in any slot, even in a rejected one.
+	highest        uint64
+	newestUnsynced bool // the newest slot was rejected because the sync marker doesn't name it
+	// rejected flags the head pages that are unreadable or hold a meta that isn't used.
+	rejected [firstPage]bool
 }
 
-// readMetas reads both slots, and how long the file is. It gives an error if neither
-// slot can be used: the most telling one of the two.
+// readMetas reads both slots and the file's size. If neither slot is usable it returns the more
+// telling error.
 //
-// What is read may be in the system's memory only, and a sync that failed may have
-// dropped what the newest meta rests on. So that one counts only if the word behind
-// the slots says that its sync returned; else the one before it does, to which the
-// log reaches back.
+// A read may come from the operating system's cache, and a failed sync may have dropped pages
+// that the newest meta refers to. So that meta is used only if the sync marker names it.
+// Otherwise the older one is used; the log reaches back to it.
 func readMetas(f disk.File) (m metas, err error) {
 	if m.size, err = f.Size(); err != nil {
 		return m, fmt.Errorf("tree: the file's size can't be read: %w", err)
 	}
 	var front [firstPage][]byte
 	for k := range front {
-		if front[k], err = m.front(f, k); err != nil {
+		if front[k], err = m.readStable(f, k); err != nil {
 			return m, fmt.Errorf("tree: the meta pages can't be read: %w", err)
 		}
 	}
 	for k := range m.slots {
-		m.read(k, front[k])
+		m.decodeSlot(k, front[k])
 	}
 	if err := m.unusable(); err != nil {
 		return m, err
 	}
 	newest := newestOf(&m.slots)
-	if m.slots[1-newest].ckpt != 0 && decodeWord(front[2]) != m.slots[newest].ckpt {
-		m.slots[newest], m.doubt = metaPage{}, true
+	if m.slots[1-newest].ckpt != 0 && decodeSyncMarker(front[2]) != m.slots[newest].ckpt {
+		m.slots[newest], m.newestUnsynced = metaPage{}, true
 	}
-	for k := range m.passed {
-		m.passed[k] = m.unread[k] != nil || k < len(m.slots) && m.slots[k].ckpt == 0 && len(bytes.TrimLeft(front[k], "\x00")) > 0
+	for k := range m.rejected {
+		m.rejected[k] = m.readErrs[k] != nil || k < len(m.slots) && m.slots[k].ckpt == 0 && len(bytes.TrimLeft(front[k], "\x00")) > 0
 	}
 	return m, nil
 }
 
-// maxFrontReads is how often a page is read that is another one each time.
-const maxFrontReads = 4
+// maxMetaRereads bounds the attempts of readStable.
+const maxMetaRereads = 4
 
-// front reads one of the first pages, until it has read the same twice: a drive may give the
-// bytes of another place, once, and which checkpoint counts hangs on these. What the drive
-// can't read of them is as bad as if its bytes had changed, and costs no more.
-func (m *metas) front(f disk.File, k int) ([]byte, error) {
+// readStable reads head page k until two reads agree: a single misdirected read must not decide
+// which checkpoint is used. A page that the drive can't read is treated as a corrupt one.
+func (m *metas) readStable(f disk.File, k int) ([]byte, error) {
 	read := func() ([]byte, error) {
 		page := make([]byte, PageSize)
 		n, err := f.ReadAt(page, int64(k)*PageSize)
 		return page[:n], err
 	}
 	page, err := read()
-	for range maxFrontReads {
+	for range maxMetaRereads {
 		again, err2 := read()
 		same := bytes.Equal(again, page)
 		if page, err = again, err2; same {
@@ -164,7 +161,7 @@ func (m *metas) front(f disk.File, k int) ([]byte, error) {
 	}
 	switch {
 	case errors.Is(err, disk.ErrIO):
-		m.unread[k] = fmt.Errorf("%w: the drive can't read it: %w", ErrDamaged, err)
+		m.readErrs[k] = fmt.Errorf("%w: the drive can't read it: %w", ErrDamaged, err)
 		return nil, nil
 	case errors.Is(err, io.EOF):
 		return page, nil
@@ -172,10 +169,11 @@ func (m *metas) front(f disk.File, k int) ([]byte, error) {
 	return page, err
 }
 
-// spoil makes bad for good what this start passes over. It may have been a read that went
-// wrong, and the next one would find a checkpoint whose pages have been written over since.
-func (m *metas) spoil(f disk.File) error {
-	for k, passed := range m.passed {
+// zeroRejected durably zeroes the rejected head pages. If one was rejected only because of a bad
+// read, the next start would otherwise accept a checkpoint whose pages have since been
+// overwritten.
+func (m *metas) zeroRejected(f disk.File) error {
+	for k, passed := range m.rejected {
 		if !passed {
 			continue
 		}
@@ -184,16 +182,16 @@ func (m *metas) spoil(f disk.File) error {
 			err = f.Sync()
 		}
 		if err != nil {
-			return fmt.Errorf("tree: meta page %d doesn't count, and can't be written: %w", k, errors.Join(err, m.unread[k]))
+			return fmt.Errorf("tree: meta page %d doesn't count, and can't be written: %w", k, errors.Join(err, m.readErrs[k]))
 		}
 	}
 	return nil
 }
 
-func (m *metas) read(k int, page []byte) {
+func (m *metas) decodeSlot(k int, page []byte) {
 	s, err := decodeMeta(page)
-	if m.unread[k] != nil {
-		err = m.unread[k]
+	if m.readErrs[k] != nil {
+		err = m.readErrs[k]
 	}
 	if err == nil && int64(s.pages)*PageSize > m.size {
 		err = fmt.Errorf("%w: %d pages, the file has %d", ErrDamaged, s.pages, m.size/PageSize)
@@ -225,27 +223,27 @@ func (m *metas) unusable() error {
 	}
 }
 
-// The word of the last sync stands behind the slots: magic, number of the
-// checkpoint whose sync has returned, CRC32C. It is written without a sync of its
-// own: that it can be read at all is enough.
-var wordMagic = []byte("ARKSYNC\n")
+// syncMarkerMagic begins the sync marker, the page after the meta slots: magic, the number of
+// the last checkpoint whose sync returned, CRC32C. The marker needs no sync of its own: it is
+// written after that sync, so it is true whenever it can be read.
+var syncMarkerMagic = []byte("ARKSYNC\n")
 
-func encodeWord(ckpt uint64) []byte {
+func encodeSyncMarker(ckpt uint64) []byte {
 	b := make([]byte, PageSize)
-	copy(b, wordMagic)
+	copy(b, syncMarkerMagic)
 	le.PutUint64(b[8:], ckpt)
 	le.PutUint32(b[16:], checksum(b[:16]))
 	return b
 }
 
-func decodeWord(b []byte) uint64 {
-	if len(b) < PageSize || !bytes.Equal(b[:8], wordMagic) || le.Uint32(b[16:]) != checksum(b[:16]) {
+func decodeSyncMarker(b []byte) uint64 {
+	if len(b) < PageSize || !bytes.Equal(b[:8], syncMarkerMagic) || le.Uint32(b[16:]) != checksum(b[:16]) {
 		return 0
 	}
 	return le.Uint64(b[8:])
 }
 
-// newestOf returns the slot that counts.
+// newestOf returns the index of the slot with the higher checkpoint number.
 func newestOf(slots *[2]metaPage) int {
 	if slots[1].ckpt > slots[0].ckpt {
 		return 1

@@ -10,7 +10,7 @@ import (
 const PageSize = 4096
 
 // Every page but the two metas begins with the same header. Numbers are little
-// endian. The checksum of a page stands in the pointer to it, not in the page: a
+// endian. The checksum of a page is stored in the pointer to it, not in the page: a
 // page's own checksum can't see that an older, once valid page is there instead.
 //
 //	+0  kind u8 | +1 level u8 | +2 count u16 | +4 page number u32 | +8 checkpoint u64
@@ -19,7 +19,7 @@ const PageSize = 4096
 //
 //	+16 count offsets u16, ascending | cells, in the order of their keys, without gaps
 //
-// Runs stand in blob.go, pages of the lists in lists.go.
+// blob.go describes runs, and freelist.go the pages of the free list.
 const headerSize = 16
 
 // kind is what a page is.
@@ -47,8 +47,8 @@ func (k kind) String() string {
 	}
 }
 
-// pageRoom is what cells and their offsets share in a leaf or branch, in bytes.
-const pageRoom = PageSize - headerSize
+// pageCapacity is what cells and their offsets share in a leaf or branch, in bytes.
+const pageCapacity = PageSize - headerSize
 
 // maxHeight bounds the levels. A branch holds at least seven children, so 2^32
 // pages need no more than twelve.
@@ -77,7 +77,7 @@ func getRef(b []byte) ref {
 	return ref{page: le.Uint32(b), crc: le.Uint32(b[4:]), ckpt: le.Uint64(b[8:])}
 }
 
-// pointer is a ref to a leaf or branch with what is below it.
+// pointer is a ref to a leaf or branch, with a summary of its subtree.
 type pointer struct {
 	ref
 	keys     uint64 // less than 2^56
@@ -114,10 +114,9 @@ func setHeader(b []byte, k kind, level, count int, page uint32, ckpt uint64) {
 
 func pageCount(b []byte) int { return int(le.Uint16(b[2:])) }
 
-// fits reports, with a reason, whether a page read from disk is the one that r
-// means, and whether it is laid out as it must be. What fits can be searched
-// without further checks.
-func fits(b []byte, r ref, k kind, level int) error {
+// verifyPage checks that a page read from disk is the one that r points to, and that it is well
+// formed. A verified page can be searched without further checks.
+func verifyPage(b []byte, r ref, k kind, level int) error {
 	if checksum(b) != r.crc {
 		return fmt.Errorf("%w: page %d (%v): checksum differs from that in the pointer to it", ErrDamaged, r.page, k)
 	}

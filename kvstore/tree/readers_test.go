@@ -115,7 +115,7 @@ func TestFinish_FullDiskInSync(t *testing.T) {
 }
 
 // The hand of a set counts on and on. On 32 bits it was a negative place after 2^31 steps.
-func TestCache_AHandGoesRoundForEver(t *testing.T) {
+func TestCache_ClockHandWrapsAround(t *testing.T) {
 	c := NewCache(1)
 	c.hands[0].Store(1<<31 - 2)
 	for page := range uint32(2 * cacheWays) {

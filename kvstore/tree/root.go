@@ -8,39 +8,39 @@ import (
 // Root is the immutable content of one checkpoint. Many goroutines may read it
 // while it is retained; its pages are not used again before it is released.
 type Root struct {
-	f      *pages
-	meta   metaPage
-	counts atomic.Int64
+	f    *pageReader
+	meta metaPage
+	refs atomic.Int64
 }
 
-func newRoot(f *pages, m metaPage) *Root {
+func newRoot(f *pageReader, m metaPage) *Root {
 	r := &Root{f: f, meta: m}
-	r.counts.Store(1)
+	r.refs.Store(1)
 	return r
 }
 
-// Retain raises the count. It gives false, and nothing may be read, if the last
-// count was already given back.
+// Retain adds a reference. It returns false, and the root must not be read, if the last
+// reference has already been released.
 func (r *Root) Retain() bool {
 	for {
-		n := r.counts.Load()
+		n := r.refs.Load()
 		if n == 0 {
 			return false
 		}
-		if r.counts.CompareAndSwap(n, n+1) {
+		if r.refs.CompareAndSwap(n, n+1) {
 			return true
 		}
 	}
 }
 
-// Release gives one count back.
+// Release drops a reference.
 func (r *Root) Release() {
-	if r.counts.Add(-1) < 0 {
+	if r.refs.Add(-1) < 0 {
 		assertf("a root was released once too often")
 	}
 }
 
-// Meta returns what the checkpoint is of.
+// Meta returns the description of the checkpoint.
 func (r *Root) Meta() Meta { return r.meta.Meta }
 
 // Keys is the number of entries.
@@ -52,15 +52,16 @@ func (r *Root) FileBytes() int64 { return int64(r.meta.pages) * PageSize }
 // Sum is the content digest.
 func (r *Root) Sum() Digest { return r.meta.root.sum }
 
-// compare compares a key with one of which a page has the first bytes.
-func (f *pages) compare(key string, have []byte, keyLen int, blob blobRef) (int, error) {
+// compare compares key with a stored key of keyLen bytes, which begins with have and may
+// continue in blob.
+func (f *pageReader) compare(key string, have []byte, keyLen int, blob blobRef) (int, error) {
 	if keyLen <= maxInlineKey || len(key) < maxInlineKey {
 		return compareBytes(key, have), nil
 	}
 	if c := compareBytes(key[:maxInlineKey], have); c != 0 {
 		return c, nil
 	}
-	tail, err := f.beginning(blob, min(keyLen, len(key)+1)-maxInlineKey) // one more than key has tells them apart
+	tail, err := f.readBlobPrefix(blob, min(keyLen, len(key)+1)-maxInlineKey) // one more than key has tells them apart
 	if err != nil {
 		return 0, err
 	}
@@ -80,7 +81,7 @@ func compareBytes(a string, b []byte) int {
 }
 
 // childAt returns the last child of a branch whose separator is not above key.
-func (f *pages) childAt(page []byte, key string) (int, error) {
+func (f *pageReader) childAt(page []byte, key string) (int, error) {
 	lo, hi := 0, pageCount(page)-1 // the child is in lo..hi
 	for lo < hi {
 		mid := (lo + hi + 1) / 2
@@ -107,12 +108,12 @@ func (f *pages) childAt(page []byte, key string) (int, error) {
 
 // entryAt returns the first entry of a leaf that is not below key, and whether it
 // is key.
-func (f *pages) entryAt(page []byte, key string) (i int, found bool, err error) {
+func (f *pageReader) entryAt(page []byte, key string) (i int, found bool, err error) {
 	return f.entryFrom(page, 0, key)
 }
 
 // entryFrom is entryAt for a key that is above all entries before index from.
-func (f *pages) entryFrom(page []byte, from int, key string) (i int, found bool, err error) {
+func (f *pageReader) entryFrom(page []byte, from int, key string) (i int, found bool, err error) {
 	lo, hi := from, pageCount(page)
 	for lo < hi {
 		mid := (lo + hi) / 2
@@ -138,7 +139,7 @@ func (f *pages) entryFrom(page []byte, from int, key string) (i int, found bool,
 	return lo, false, nil
 }
 
-// leaf pins the leaf in which key belongs; the level of the root must not be 0.
+// leaf pins the leaf in which key belongs. The tree must not be empty.
 func (r *Root) leaf(key string) (pin, error) {
 	ref := r.meta.root.ref
 	for level := r.meta.height - 1; ; level-- {
@@ -180,7 +181,7 @@ func (r *Root) Find(key string) (v Value, found bool, err error) {
 	i, found, err := r.f.entryAt(p.buf, key)
 	if err == nil && found {
 		e := leafEntry(p.buf, i)
-		v = r.f.found(&e)
+		v = r.f.lazyValue(&e)
 	}
 	r.f.unpin(p)
 	return v, found && err == nil, err
@@ -201,7 +202,7 @@ func (r *Root) Has(key string) (bool, error) {
 }
 
 // fullKey returns the whole key of an entry; it may lie in the page.
-func (f *pages) fullKey(have []byte, keyLen int, blob blobRef) ([]byte, error) {
+func (f *pageReader) fullKey(have []byte, keyLen int, blob blobRef) ([]byte, error) {
 	if keyLen <= maxInlineKey {
 		return have, nil
 	}

@@ -12,7 +12,7 @@ import (
 
 // What counts after a start: the table in DESIGN.md, all rows. Checkpoint 3 is the
 // newest, 2 the other.
-func TestOpen_WhatCounts(t *testing.T) {
+func TestOpen_ChoosesTheMetaSlot(t *testing.T) {
 	for _, c := range []struct {
 		name          string
 		newest, other bool   // good
@@ -47,14 +47,14 @@ func TestOpen_WhatCounts(t *testing.T) {
 			}
 			f, err := d.Open(file)
 			require.NoError(t, err)
-			_, err = f.WriteAt(encodeWord(c.word), 2*PageSize)
+			_, err = f.WriteAt(encodeSyncMarker(c.word), 2*PageSize)
 			require.NoError(t, err)
 
 			tr, err = Open(d, file, Options{})
 			require.NoError(t, err)
 			require.Equal(t, c.counts, tr.Meta().Applied)
 			require.Equal(t, c.older, tr.OlderApplied())
-			require.Equal(t, c.reuse, tr.reusable())
+			require.Equal(t, c.reuse, tr.reusableThrough())
 			require.EqualValues(t, 100*c.counts, clean(t, d, file).Keys)
 			// The next checkpoint goes where nothing that counts is lost.
 			next := tr.Begin(metaAt(9), &changes{edits: ascending(50, 1)})
@@ -103,7 +103,7 @@ func TestOpen_AnUnreadablePageIsABadOne(t *testing.T) {
 }
 
 // Whatever a start reads wrongly, once, the newest checkpoint counts, and goes on to.
-func TestOpen_AReadThatGoesAstrayOnce(t *testing.T) {
+func TestOpen_SurvivesOneMisdirectedRead(t *testing.T) {
 	for last := 1; last <= 3; last++ {
 		d := simdisk.NewMem(0)
 		tr, err := Create(d, file, metaAt(1), Options{})
@@ -165,7 +165,7 @@ func TestOpen_Refuses(t *testing.T) {
 
 // A sync may hide that it lost something, and leave it to the next one to tell. A checkpoint
 // that calls itself durable is.
-func TestFinish_ASyncThatTellsLate(t *testing.T) {
+func TestFinish_SyncFailureReportedLate(t *testing.T) {
 	origin := simdisk.NewMem(0)
 	tr, err := Create(origin, file, metaAt(0), Options{})
 	require.NoError(t, err)

@@ -14,8 +14,8 @@ import (
 // Options are fixed for the life of a Tree.
 type Options struct {
 	Cache *Cache // nil: a cache of 4 MiB of its own
-	// VacuumPages is how many pages must be free, beside a quarter of the file, before
-	// it is made smaller; 0: DefaultVacuumPages.
+	// VacuumPages is the threshold for shrinking the file: more than this many pages, and more than
+	// a quarter of the file, must be free; 0: DefaultVacuumPages.
 	VacuumPages int
 	// SlicePages is how many pages a slice writes before it syncs them, about; 0: 256.
 	SlicePages int
@@ -24,28 +24,28 @@ type Options struct {
 // Tree is an open store file. One goroutine at a time, its owner, uses it, except
 // for Root.
 type Tree struct {
-	d     disk.Disk
-	file  disk.File
-	f     *pages
-	slots [2]metaPage
-	lists *lists
+	d        disk.Disk
+	file     disk.File
+	f        *pageReader
+	slots    [2]metaPage
+	freeList *freeList
 	// highest is the number of the newest checkpoint that was ever begun.
-	highest uint64
-	size    int64 // of the file
-	vacuum  uint64
-	scarce  bool // the disk has little room beside the file, so what is free in it is worth more
-	slice   int  // pages written by one slice
+	highest     uint64
+	size        int64 // of the file
+	vacuumPages uint64
+	spaceLow    bool // the disk is nearly full, so vacuum begins earlier
+	slicePages  int  // pages written by one slice
 
-	current atomic.Pointer[Root]
-	roots   []*Root // that may still be read
-	running *Checkpoint
-	void    error
+	current  atomic.Pointer[Root]
+	roots    []*Root // all roots that may still be retained
+	running  *Checkpoint
+	fatalErr error // once set, no checkpoint may begin
 
-	resume string // where moving pages down goes on
-	walks  int    // that moving pages has ended since the file was last shorter
-	idle   int    // checkpoints without changes that led to nothing
-	// shortest is how short the file was since the last changes.
-	shortest length
+	vacuumResumeKey string // the key at which the next vacuum continues
+	vacuumPasses    int    // complete passes over the tree since the file last shrank
+	idleUpkeeps     int    // consecutive checkpoints of upkeep without progress
+	// shortest is the file's minimum length since the last checkpoint with changes.
+	shortest fileLength
 }
 
 // Open opens the store file. It gives disk.ErrNotExist if there is none, and
@@ -70,7 +70,7 @@ func Open(d disk.Disk, p string, o Options) (*Tree, error) {
 func open(d disk.Disk, file disk.File, o Options) (*Tree, error) {
 	m, err := readMetas(file)
 	if err == nil {
-		err = m.spoil(file)
+		err = m.zeroRejected(file)
 	}
 	if err != nil {
 		return nil, err
@@ -80,13 +80,13 @@ func open(d disk.Disk, file disk.File, o Options) (*Tree, error) {
 	}
 	o.VacuumPages = cmp.Or(o.VacuumPages, DefaultVacuumPages)
 	o.SlicePages = cmp.Or(o.SlicePages, slicePages)
-	t := &Tree{d: d, file: file, slots: m.slots, size: m.size, highest: m.highest, vacuum: uint64(o.VacuumPages), slice: o.SlicePages,
-		f: &pages{file: file, cache: o.Cache, tree: o.Cache.newTree()}}
-	if t.lists, err = t.f.readLists(t.newest()); err != nil {
+	t := &Tree{d: d, file: file, slots: m.slots, size: m.size, highest: m.highest, vacuumPages: uint64(o.VacuumPages), slicePages: o.SlicePages,
+		f: &pageReader{file: file, cache: o.Cache, tree: o.Cache.newTree()}}
+	if t.freeList, err = t.f.readFreeList(t.newest()); err != nil {
 		return nil, err
 	}
-	t.shortest = length{t.newest().pages, t.size}
-	t.become()
+	t.shortest = fileLength{t.newest().pages, t.size}
+	t.publishRoot()
 	return t, nil
 }
 
@@ -103,8 +103,8 @@ func Create(d disk.Disk, p string, m Meta, o Options) (*Tree, error) {
 	return Open(d, p, o)
 }
 
-// place makes a finished file the one at p, durably.
-func place(d disk.Disk, temp, p string) error {
+// renameDurably makes a finished file the one at p, durably.
+func renameDurably(d disk.Disk, temp, p string) error {
 	if err := d.Rename(temp, p); err != nil {
 		return fmt.Errorf("tree: %s: %w", p, err)
 	}
@@ -116,8 +116,8 @@ func place(d disk.Disk, temp, p string) error {
 
 func (t *Tree) newest() *metaPage { return &t.slots[newestOf(&t.slots)] }
 
-// become publishes the newest meta as the current root.
-func (t *Tree) become() {
+// publishRoot publishes the newest meta as the current root.
+func (t *Tree) publishRoot() {
 	old := t.current.Load()
 	r := newRoot(t.f, *t.newest())
 	t.roots = append(t.roots, r)
@@ -127,7 +127,7 @@ func (t *Tree) become() {
 	}
 }
 
-// Meta returns what the newest checkpoint is of.
+// Meta returns the description of the newest checkpoint.
 func (t *Tree) Meta() Meta { return t.newest().Meta }
 
 // OlderApplied returns the instance of the checkpoint in the other meta slot, 0 if
@@ -154,13 +154,13 @@ func (t *Tree) Root() *Root {
 	}
 }
 
-// reusable is the checkpoint through which what was freed may be used again: both
-// slots hold later ones, and no root older than it is read.
-func (t *Tree) reusable() uint64 {
+// reusableThrough returns the oldest checkpoint that a meta slot or a retained root holds. Pages
+// freed by it or by earlier ones may be reused: neither a restart nor a reader can reach them.
+func (t *Tree) reusableThrough() uint64 {
 	at := min(t.slots[0].ckpt, t.slots[1].ckpt)
 	live := t.roots[:0]
 	for _, r := range t.roots {
-		if r.counts.Load() > 0 {
+		if r.refs.Load() > 0 {
 			live = append(live, r)
 			at = min(at, r.meta.ckpt)
 		}
@@ -175,23 +175,23 @@ func (t *Tree) reusable() uint64 {
 // goroutine, and takes it with Finish. One at a time: a second one panics.
 func (t *Tree) Begin(m Meta, changes Changes) *Checkpoint {
 	c := t.begin(m)
-	c.busy = true
+	c.hasChanges = true
 	if changes != nil {
-		c.m.cleared, c.m.edits, c.total = changes.Cleared(), changes.Edits(), uint64(changes.Len())
+		c.merge.cleared, c.merge.edits, c.totalEdits = changes.Cleared(), changes.Edits(), uint64(changes.Len())
 	}
 	return c
 }
 
 func (t *Tree) begin(m Meta) *Checkpoint {
-	if t.running != nil || t.void != nil {
-		assertf("a checkpoint is begun beside another, or in a tree that is void: %v", t.void)
+	if t.running != nil || t.fatalErr != nil {
+		assertf("a checkpoint is begun beside another, or in a tree that is void: %v", t.fatalErr)
 	}
-	c := &Checkpoint{t: t, slot: 1 - newestOf(&t.slots), ripe: t.reusable()}
+	c := &Checkpoint{t: t, slot: 1 - newestOf(&t.slots), reusableThrough: t.reusableThrough()}
 	c.meta = metaPage{Meta: m, ckpt: t.highest + 1}
 	t.highest++
-	c.w = writer{f: t.f, ckpt: c.meta.ckpt, space: &c.lists.space}
-	c.m = merge{f: t.f, w: &c.w, lists: &c.lists, page: make([]byte, PageSize), leaves: ahead{f: t.f, run: 1}}
-	c.m.out.w = &c.w
+	c.w = writer{f: t.f, ckpt: c.meta.ckpt, allocator: &c.freeList.allocator}
+	c.merge = merge{f: t.f, w: &c.w, freeList: &c.freeList, page: make([]byte, PageSize), leaves: readAhead{f: t.f, window: 1}}
+	c.merge.builder.w = &c.w
 	t.running = c
 	return c
 }
@@ -200,63 +200,62 @@ func (t *Tree) begin(m Meta) *Checkpoint {
 // frees and moves pages. It is worth it while Stats().Upkeep.
 func (t *Tree) BeginUpkeep() *Checkpoint {
 	c := t.begin(t.Meta())
-	if t.wasteful() {
-		used := uint64(t.lists.space.end) - t.lists.space.count - t.lists.space.waits
-		c.m.move = &mover{above: uint32(used + used/16 + t.vacuum/16), budget: moveBudget, from: t.resume}
+	if t.needsVacuum() {
+		used := uint64(t.freeList.allocator.end) - t.freeList.allocator.availPages - t.freeList.allocator.pendingPages
+		c.merge.mover = &mover{tailStart: uint32(used + used/16 + t.vacuumPages/16), budget: moveBudget, startKey: t.vacuumResumeKey}
 	}
 	return c
 }
 
-// scarcePart is by which part of the file's length the disk's free space counts as little,
-// and which part of the file must be free to be given back then.
-const scarcePart = 8
+// lowSpaceDivisor defines low disk space: less is free than the file's size divided by it.
+// Vacuum then begins when that fraction of the file is free, instead of a quarter.
+const lowSpaceDivisor = 8
 
-// wasteful says that much of the file is free.
-func (t *Tree) wasteful() bool {
-	free := t.lists.space.count + t.lists.space.waits
+// needsVacuum reports whether enough of the file is free to be worth shrinking it.
+func (t *Tree) needsVacuum() bool {
+	free := t.freeList.allocator.availPages + t.freeList.allocator.pendingPages
 	part := uint64(4)
-	if t.scarce {
-		part = scarcePart
+	if t.spaceLow {
+		part = lowSpaceDivisor
 	}
-	return free > t.vacuum && free > uint64(t.lists.space.end)/part
+	return free > t.vacuumPages && free > uint64(t.freeList.allocator.end)/part
 }
 
-// Finish takes a checkpoint that is Done, or whose Run gave an error, which it
-// returns. A done one becomes the newest root. After disk.ErrFull the tree is as
-// it was before Begin, which may be called again; after any other error the tree is
-// void: nothing may be concluded from what it holds, and the caller stops.
+// Finish ends a checkpoint that is Done, which becomes the newest root, or one whose Run failed,
+// whose error it returns. After disk.ErrFull the tree is as before Begin, which may be called
+// again. After any other error the file's content is unknown, and the caller must stop.
 func (t *Tree) Finish(c *Checkpoint) error {
 	if t.running != c || c.err == nil && !c.done {
 		assertf("a checkpoint comes back that isn't out, or isn't done")
 	}
 	if c.err != nil {
-		return t.giveUp(c)
+		return t.abort(c)
 	}
 	t.running = nil
-	t.lists = &c.lists
-	t.slots[c.slot], t.size, t.scarce = c.meta, c.size, c.tight
-	t.noteIdle(c)
-	t.become()
+	t.freeList = &c.freeList
+	t.slots[c.slot], t.size, t.spaceLow = c.meta, c.size, c.spaceLow
+	t.trackVacuumProgress(c)
+	t.publishRoot()
 	return nil
 }
 
-// giveUp drops a checkpoint after an error. After a full disk the pages that were
+// abort drops a checkpoint after an error. After a full disk the pages that were
 // written behind the end are given back.
-func (t *Tree) giveUp(c *Checkpoint) error {
+func (t *Tree) abort(c *Checkpoint) error {
 	if t.running = nil; c.isFull() {
-		err := t.cutBack()
+		err := t.truncateUnused()
 		if err == nil {
 			return c.err
 		}
 		c.err = fmt.Errorf("tree: the store file can't be cut: %w", syncError{err})
 	}
-	t.void = c.err
+	t.fatalErr = c.err
 	return c.err
 }
 
-// cutBack cuts off what lies behind the end that both metas know. A file that something else
-// has cut shorter than that stays so: to make it longer takes room, and repairs nothing.
-func (t *Tree) cutBack() (err error) {
+// truncateUnused truncates the file to the larger of the two metas' ends. It never extends a
+// file that is too short: that would need space and repair nothing.
+func (t *Tree) truncateUnused() (err error) {
 	if t.size, err = t.file.Size(); err != nil {
 		return err
 	}
@@ -268,40 +267,44 @@ func (t *Tree) cutBack() (err error) {
 	return t.file.Truncate(end)
 }
 
-// noteIdle counts the checkpoints without changes that made no progress, so that a vacuum
-// ends: what one moves or cuts off, the next may take again for its own lists. Progress is
-// a file that is shorter than ever since the last change; a large value that moved down; and
-// a page that moved further along in the tree, but only in the first maxIdle walks over it.
-func (t *Tree) noteIdle(c *Checkpoint) {
+// trackVacuumProgress counts the checkpoints of upkeep that made no progress. Without the count
+// a vacuum might never end: the pages that one checkpoint cuts off, the next may allocate again
+// for its free list. Each kind of progress can happen only finitely often:
+//
+//   - the file is shorter than at any time since the last changes;
+//   - pages of an unlinked subtree were freed;
+//   - a blob moved to lower pages;
+//   - pages moved and the pass advanced, but only in the first maxIdle passes.
+func (t *Tree) trackVacuumProgress(c *Checkpoint) {
 	further := false
-	if v := c.m.move; v != nil {
-		further = v.sunk || v.budget < moveBudget && v.resume > v.from && t.walks < maxIdle
-		if t.resume = v.resume; v.resume == "" {
-			t.walks++
+	if v := c.merge.mover; v != nil {
+		further = v.movedBlob || v.budget < moveBudget && v.resumeKey > v.startKey && t.vacuumPasses < maxIdle
+		if t.vacuumResumeKey = v.resumeKey; v.resumeKey == "" {
+			t.vacuumPasses++
 		}
 	}
 	now := lengthOf(c)
 	shorter := now.pages < t.shortest.pages || now.bytes < t.shortest.bytes
-	t.shortest = length{min(t.shortest.pages, now.pages), min(t.shortest.bytes, now.bytes)}
+	t.shortest = fileLength{min(t.shortest.pages, now.pages), min(t.shortest.bytes, now.bytes)}
 	switch {
-	case c.busy:
-		t.idle, t.walks, t.shortest = 0, 0, now
+	case c.hasChanges:
+		t.idleUpkeeps, t.vacuumPasses, t.shortest = 0, 0, now
 	case shorter:
-		t.idle, t.walks = 0, 0
-	case c.freed > 0 || further:
-		t.idle = 0
+		t.idleUpkeeps, t.vacuumPasses = 0, 0
+	case c.freedPages > 0 || further:
+		t.idleUpkeeps = 0
 	default:
-		t.idle++
+		t.idleUpkeeps++
 	}
 }
 
-// length is how long a file is: by its newest meta page, and on disk.
-type length struct {
+// fileLength is how long a file is: by its newest meta page, and on disk.
+type fileLength struct {
 	pages uint32
 	bytes int64
 }
 
-func lengthOf(c *Checkpoint) length { return length{c.meta.pages, c.size} }
+func lengthOf(c *Checkpoint) fileLength { return fileLength{c.meta.pages, c.size} }
 
 // Abandon drops a checkpoint that isn't Done, with no slice running. The tree is
 // as it was before Begin.
@@ -325,26 +328,28 @@ type Stats struct {
 	Upkeep      bool   // a checkpoint without changes would free or move pages
 }
 
-// maxIdle is how many checkpoints without changes may lead to nothing: what was freed
-// becomes available two checkpoints later. What lay at the end of the file goes there
-// then, and its place can be cut off after two more.
+// maxIdle is after how many checkpoints without progress upkeep stops. It must outlast the
+// delays of a healthy vacuum: freed pages become available after two checkpoints, then the tail
+// moves into them, and the tail can be cut off after two more.
 const maxIdle = 5
 
 // Stats returns the figures of the newest checkpoint. Owner only.
 func (t *Tree) Stats() Stats {
-	m, s := t.newest(), &t.lists.space
-	st := Stats{FileBytes: t.size, Pages: uint64(m.pages), FreePages: s.count + s.waits,
-		ToFree: uint64(len(t.lists.toFree)), Height: m.height, Keys: m.root.keys, Checkpoint: m.ckpt}
-	if t.wasteful() {
+	m, s := t.newest(), &t.freeList.allocator
+	st := Stats{FileBytes: t.size, Pages: uint64(m.pages), FreePages: s.availPages + s.pendingPages,
+		ToFree: uint64(len(t.freeList.toFree)), Height: m.height, Keys: m.root.keys, Checkpoint: m.ckpt}
+	if t.needsVacuum() {
 		st.VacuumPages = st.FreePages
 	}
-	st.Upkeep = st.ToFree > 0 || (st.VacuumPages > 0 || t.size > int64(m.pages)*PageSize) && t.idle < maxIdle && !t.looksBack()
+	st.Upkeep = st.ToFree > 0 || (st.VacuumPages > 0 || t.size > int64(m.pages)*PageSize) && t.idleUpkeeps < maxIdle && !t.oldRootRetained()
 	return st
 }
 
-// looksBack reports whether somebody reads an older state. What was freed since then can't
-// be used, so a vacuum would only make the file longer.
-func (t *Tree) looksBack() bool { return t.reusable() < min(t.slots[0].ckpt, t.slots[1].ckpt) }
+// oldRootRetained reports whether a reader retains a root that is older than both meta slots.
+// Pages freed since then can't be reused, so a vacuum would only make the file longer.
+func (t *Tree) oldRootRetained() bool {
+	return t.reusableThrough() < min(t.slots[0].ckpt, t.slots[1].ckpt)
+}
 
 // Close closes the file. No slice may be running; roots can't be read any more.
 func (t *Tree) Close() error { return t.file.Close() }

@@ -9,45 +9,46 @@ const (
 	freeBudget = 16384
 )
 
-// cutPart is by which part of the free pages that are worth a vacuum the file is
-// shortened at least: 16 pages by default.
-const cutPart = 64
+// minTrimDivisor sets the smallest trim of the file: Options.VacuumPages divided by it, 16 pages
+// by default.
+const minTrimDivisor = 64
 
-// mover moves pages that lie high in the file down, so that its end can be cut off.
-// It goes on behind the key where the last checkpoint stopped.
+// mover is the state of vacuum within one checkpoint. Vacuum moves pages from the tail of the
+// file to lower free pages, so that the tail can be cut off.
 type mover struct {
-	above  uint32 // pages from here on are moved
-	budget int    // pages that may still be
-	from   string // keys below were looked at before
-	resume string // where to go on; "" at the end
-	ended  bool
-	sunk   bool // a blob lies further down now
+	tailStart uint32 // pages from here on are moved
+	budget    int    // how many more pages may be moved
+	startKey  string // earlier checkpoints have visited the keys below it
+	resumeKey string // the next checkpoint's startKey; "" after a complete pass
+	ended     bool
+	movedBlob bool // a blob lies further down now
 }
 
-// moves says whether a subtree must be gone into because of a page to be moved. It
-// ends when no page is available further down: as long as a root is read, what was
-// moved before isn't, and moving on would make the file longer.
-func (m *merge) moves(ptr pointer, level int, sep separator, hi Bound) bool {
-	v := m.move
-	if v == nil || v.ended || hi.Some && hi.Key <= v.from {
+// mustMove reports whether vacuum needs the subtree to be rewritten. It ends this checkpoint's
+// vacuum when the budget is spent, or when no page before the tail is available, since moving on
+// would make the file longer.
+func (m *merge) mustMove(ptr pointer, level int, sep separator, hi Bound) bool {
+	v := m.mover
+	if v == nil || v.ended || hi.Some && hi.Key <= v.startKey {
 		return false
 	}
-	if v.budget <= 0 || !m.w.space.anyBelow(v.above) {
-		v.resume, v.ended = string(sep.key), true
+	if v.budget <= 0 || !m.w.allocator.anyBelow(v.tailStart) {
+		v.resumeKey, v.ended = string(sep.key), true
 		return false
 	}
-	if ptr.page >= v.above {
+	if ptr.page >= v.tailStart {
 		v.budget--
 		return true
 	}
 	// Branches two levels up are few: it is not worth reading them twice.
-	return level >= 2 || (level == 1 || ptr.overflow) && m.holdsHigh(ptr, level)
+	return level >= 2 || (level == 1 || ptr.overflow) && m.refersToTail(ptr, level)
 }
 
-// holdsHigh looks into a leaf, or a branch just above the leaves, for what has to be
-// moved. An error counts as such: going in gives it again.
-func (m *merge) holdsHigh(ptr pointer, level int) bool {
-	m.visits++
+// refersToTail reports whether a leaf, or a branch just above the leaves, refers to a page in
+// the tail. It returns true after a read error, so that the merge opens the page and reports the
+// error.
+func (m *merge) refersToTail(ptr pointer, level int) bool {
+	m.pagesRead++
 	p, err := m.f.load(ptr.ref, nodeKind(level), level)
 	if err != nil {
 		return true
@@ -60,12 +61,12 @@ func (m *merge) holdsHigh(ptr pointer, level int) bool {
 		} else {
 			c := branchChild(p.buf, i)
 			blob = c.blob
-			if c.ptr.page >= m.move.above || c.ptr.overflow && m.holdsHigh(c.ptr, 0) {
+			if c.ptr.page >= m.mover.tailStart || c.ptr.overflow && m.refersToTail(c.ptr, 0) {
 				return true
 			}
 		}
 		if blob.valid() {
-			if high, err := m.isHigh(blob); high || err != nil {
+			if high, err := m.inTail(blob); high || err != nil {
 				return true
 			}
 		}
@@ -83,20 +84,20 @@ func (m *merge) lastRun(r blobRef) (last extent, err error) {
 	return last, err
 }
 
-// isHigh reports whether a part of a blob lies high.
-func (m *merge) isHigh(r blobRef) (bool, error) {
+// inTail reports whether a part of a blob lies in the tail.
+func (m *merge) inTail(r blobRef) (bool, error) {
 	last, err := m.lastRun(r)
-	return last.page+last.n > m.move.above, err
+	return last.page+last.n > m.mover.tailStart, err
 }
 
-// moveBlob writes the blob of an entry anew if it lies high, and adds the entry. All of it
-// must come to lie further down: so it is never moved round and round.
+// moveBlob rewrites an entry's blob that reaches into the tail, and adds the entry. It does so
+// only if the whole blob fits before its present last run, so that no blob is moved for ever.
 func (m *merge) moveBlob(e *entry, c leafCell) (moved bool, err error) {
-	if m.move == nil {
+	if m.mover == nil {
 		return false, nil
 	}
 	last, err := m.lastRun(e.blob)
-	if err != nil || last.page+last.n <= m.move.above || !m.w.space.holds(e.keyLen-len(e.key)+e.valueLen, last.page) {
+	if err != nil || last.page+last.n <= m.mover.tailStart || !m.w.allocator.fitsBelow(e.keyLen-len(e.key)+e.valueLen, last.page) {
 		return false, err
 	}
 	rest := e.keyLen - len(e.key)
@@ -105,32 +106,32 @@ func (m *merge) moveBlob(e *entry, c leafCell) (moved bool, err error) {
 		return false, err
 	}
 	key := string(e.key) + string(data[:rest])
-	ref, err := m.out.blobOf(key, data[rest:])
+	ref, err := m.builder.writeBlob(key, data[rest:])
 	if err != nil {
 		return false, err
 	}
-	m.move.budget -= 1 + len(data)/PageSize
-	m.move.sunk = true
-	l := &m.out.leaf
+	m.mover.budget -= 1 + len(data)/PageSize
+	m.mover.movedBlob = true
+	l := &m.builder.leaf
 	from := len(l.data)
 	l.data = appendLarge(l.data, key, e.valueLen, e.digest, ref)
 	l.add(from, c)
 	if err := m.freeBlob(e.blob); err != nil {
 		return false, err
 	}
-	return true, m.out.spill()
+	return true, m.builder.spill()
 }
 
-// moveSep does the same for a separator, without regard to the budget.
+// moveSep rewrites a separator's blob that reaches into the tail, regardless of the budget.
 func (m *merge) moveSep(s separator) (separator, error) {
-	if m.move == nil || !s.blob.valid() {
+	if m.mover == nil || !s.blob.valid() {
 		return s, nil
 	}
-	high, err := m.isHigh(s.blob)
+	high, err := m.inTail(s.blob)
 	if !high || err != nil {
 		return s, err
 	}
-	ref, err := m.out.blobOf(string(s.key), nil)
+	ref, err := m.builder.writeBlob(string(s.key), nil)
 	if err != nil {
 		return s, err
 	}
@@ -144,16 +145,16 @@ func (m *merge) unlink(ptr pointer, level int) {
 		m.w.free(ptr.page, 1)
 		return
 	}
-	m.lists.toFree = append(m.lists.toFree, subtree{ref: ptr.ref, level: level, overflow: ptr.overflow})
+	m.freeList.toFree = append(m.freeList.toFree, subtree{ref: ptr.ref, level: level, overflow: ptr.overflow})
 }
 
 // freeNext frees the root of the last unlinked subtree and puts what hangs below it
 // on the list. It returns how many pages that were.
 func (m *merge) freeNext() (int, error) {
-	l := m.lists
+	l := m.freeList
 	t := l.toFree[len(l.toFree)-1]
 	l.toFree = l.toFree[:len(l.toFree)-1]
-	m.visits++
+	m.pagesRead++
 	if _, err := m.f.copyTo(m.page, t.ref, nodeKind(t.level), t.level); err != nil {
 		return 0, err
 	}

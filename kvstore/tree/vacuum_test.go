@@ -26,7 +26,7 @@ func TestVacuum_LeavesFewFreePages(t *testing.T) {
 			}
 			st := tr.Stats()
 			used := st.Pages - st.FreePages
-			require.LessOrEqual(t, uint64(st.FileBytes/PageSize), max(used+tr.vacuum, used*4/3)+24, "seed %d, %d pages are used", seed, used)
+			require.LessOrEqual(t, uint64(st.FileBytes/PageSize), max(used+tr.vacuumPages, used*4/3)+24, "seed %d, %d pages are used", seed, used)
 		}
 	}
 }

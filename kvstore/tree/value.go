@@ -4,7 +4,7 @@ package tree
 // then its root must still be retained.
 type Value struct {
 	bytes  []byte // all of it, if f is nil
-	f      *pages
+	f      *pageReader
 	blob   blobRef
 	skip   int // bytes of the key that the blob begins with
 	length int
@@ -13,8 +13,8 @@ type Value struct {
 // ValueOf returns the value that b holds.
 func ValueOf(b []byte) Value { return Value{bytes: b, length: len(b)} }
 
-// found returns an entry's value: a copy of what lies in the page.
-func (f *pages) found(e *entry) Value {
+// lazyValue returns an entry's value: a copy if it is in the page, else a reference to its blob.
+func (f *pageReader) lazyValue(e *entry) Value {
 	if e.form == formInline {
 		return ValueOf(append(make([]byte, 0, len(e.value)), e.value...))
 	}
@@ -40,7 +40,7 @@ func (v *Value) Read() ([]byte, error) {
 }
 
 // value returns a copy of an entry's value.
-func (f *pages) value(e *entry) ([]byte, error) {
-	v := f.found(e)
+func (f *pageReader) value(e *entry) ([]byte, error) {
+	v := f.lazyValue(e)
 	return v.Read()
 }

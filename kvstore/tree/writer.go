@@ -7,42 +7,42 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// firstPage is the first page behind the two metas and the word of the last sync.
+// firstPage is the first page after the head of the file: two meta slots and the sync marker.
 const firstPage = 3
 
 // gatherPages is how many neighbouring pages are written at once at most, unless
 // they are one run.
 const gatherPages = 64
 
-// writer writes the pages of one checkpoint. What it takes and frees counts only
-// if the checkpoint is finished.
+// writer writes the pages of one checkpoint. Its allocations and frees take effect only if the
+// checkpoint finishes.
 type writer struct {
-	f     *pages
-	ckpt  uint64
-	space *space
-	taken []extent // of available pages
-	freed []extent
+	f         *pageReader
+	ckpt      uint64
+	allocator *allocator
+	allocated []extent // reused pages; those that extend the file are not listed
+	freed     []extent
 
-	buf     []byte // pages from first on, not written yet
-	first   uint32
-	written int // pages, in all
-	slice   int // of them since the last sync
+	buf      []byte // pages from first on, not written yet
+	first    uint32
+	written  int // pages, in all
+	unsynced int // pages written since the last sync
 }
 
-// take returns a page to be written.
-func (w *writer) take() uint32 {
-	page, fresh := w.space.take()
+// allocate returns a page to be written.
+func (w *writer) allocate() uint32 {
+	page, fresh := w.allocator.allocate()
 	if !fresh {
-		w.taken = append(w.taken, extent{page, 1})
+		w.allocated = append(w.allocated, extent{page, 1})
 	}
 	return page
 }
 
-// takeRun returns neighbouring pages to be written.
-func (w *writer) takeRun(n int) uint32 {
-	e, fresh := w.space.takeRun(uint32(n))
+// allocateRun returns neighbouring pages to be written.
+func (w *writer) allocateRun(n int) uint32 {
+	e, fresh := w.allocator.allocateRun(uint32(n))
 	if !fresh {
-		w.taken = append(w.taken, e)
+		w.allocated = append(w.allocated, e)
 	}
 	return e.page
 }
@@ -52,9 +52,9 @@ func (w *writer) free(page uint32, n int) {
 	w.freed = append(w.freed, extent{page, uint32(n)})
 }
 
-// room returns the zeroed bytes of n neighbouring pages, to be filled before the
+// buffer returns the zeroed bytes of n neighbouring pages, to be filled before the
 // next call.
-func (w *writer) room(page uint32, n int) ([]byte, error) {
+func (w *writer) buffer(page uint32, n int) ([]byte, error) {
 	have := len(w.buf) / PageSize
 	if have > 0 && (page != w.first+uint32(have) || have+n > gatherPages) {
 		if err := w.flush(); err != nil {
@@ -72,7 +72,7 @@ func (w *writer) room(page uint32, n int) ([]byte, error) {
 	w.buf = w.buf[:at+size]
 	clear(w.buf[at:])
 	w.written += n
-	w.slice += n
+	w.unsynced += n
 	return w.buf[at:], nil
 }
 
@@ -86,20 +86,21 @@ func (w *writer) flush() error {
 	return writeError(err)
 }
 
-// sync makes what was written durable. A disk that is full shows only now on some
-// systems, and then nothing may be concluded.
+// sync makes the written pages durable. Some file systems report a full disk only here; the
+// file's content is unknown then, as after any failed sync.
 func (w *writer) sync() error {
 	if err := w.flush(); err != nil {
 		return err
 	}
-	w.slice = 0
+	w.unsynced = 0
 	if err := w.f.file.Sync(); err != nil {
 		return fmt.Errorf("tree: the store file can't be made durable: %w", syncError{err})
 	}
 	return nil
 }
 
-// syncError hides that a failed sync may be a full disk: it ends the tree.
+// syncError wraps an error that is fatal for the tree. It never matches disk.ErrFull, after
+// which callers would try again.
 type syncError struct{ err error }
 
 func (e syncError) Error() string { return e.err.Error() }

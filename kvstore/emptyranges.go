@@ -8,15 +8,15 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// spans are ranges of keys of which none is visible, though much may lie there that was
-// deleted: the first walk through one notes it, and later ones skip it. Each begins
-// at its key and ends before its bound; no two overlap.
-type spans struct {
+// emptyRanges caches ranges that have no visible key, but may have many tombstones. The first
+// walk through a range records it, and later walks jump over it. ends maps the first key of each
+// range to its exclusive end; no two ranges overlap.
+type emptyRanges struct {
 	ends btree.Map[string, tree.Bound]
 }
 
-// end returns where the span ends that has the key, if there is one.
-func (s *spans) end(key string) (end tree.Bound, inside bool) {
+// end returns the end of the range that contains key, if there is one.
+func (s *emptyRanges) end(key string) (end tree.Bound, inside bool) {
 	if s.ends.Len() == 0 {
 		return end, false
 	}
@@ -28,8 +28,8 @@ func (s *spans) end(key string) (end tree.Bound, inside bool) {
 }
 
 // add notes that nothing is visible from a key up to a bound.
-func (s *spans) add(from string, to tree.Bound) {
-	from, to.Key = strings.Clone(from), strings.Clone(to.Key) // keys lie many to a piece of memory
+func (s *emptyRanges) add(from string, to tree.Bound) {
+	from, to.Key = strings.Clone(from), strings.Clone(to.Key) // keys lie many to a block of memory
 	s.ends.Descend(from, func(key string, e tree.Bound) bool {
 		if !e.Some || from <= e.Key {
 			from = key
@@ -52,8 +52,9 @@ func (s *spans) add(from string, to tree.Bound) {
 	s.ends.Set(from, to)
 }
 
-// cut notes that a key became visible.
-func (s *spans) cut(key string) {
+// splitAt removes a key that has become visible from its range. Otherwise walks would miss the
+// key.
+func (s *emptyRanges) splitAt(key string) {
 	if s.ends.Len() == 0 {
 		return
 	}

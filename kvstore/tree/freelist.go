@@ -5,7 +5,7 @@ import (
 	"math/bits"
 )
 
-// The lists say which pages are free, and which subtrees wait to be walked. A
+// The free list says which pages are free, and which subtrees wait to be walked. A
 // checkpoint writes a group of pages: either all there is to say (full), or what
 // changed since the group before it. The first page of a group is the one that the
 // meta points to; each page points to the next one, the last one of a group to the
@@ -17,7 +17,7 @@ import (
 // The highest byte of a word says what it is:
 //
 //	1  freed by this checkpoint, or by that of a word 4 before: page 32, count 24
-//	2  taken: page 32, count 24
+//	2  allocated: page 32, count 24
 //	3  followed by as many raw words: a bit per page that may be used (full groups only)
 //	4  the checkpoint that freed what follows (full groups only); 0: it may be used
 //	5  a subtree to be freed: bits 8.. overflow, 0..7 level; two words follow, page and
@@ -28,12 +28,12 @@ const (
 	chainWords = (PageSize - listHead) / 8
 	fullFlag   = 1
 
-	wordFreed  = 1
-	wordTaken  = 2
-	wordBits   = 3
-	wordAt     = 4
-	wordToFree = 5
-	wordRipe   = 6
+	wordFreed     = 1
+	wordAllocated = 2
+	wordBits      = 3
+	wordFreedBy   = 4
+	wordToFree    = 5
+	wordReusable  = 6
 )
 
 // subtree is an unlinked page with all below it.
@@ -43,15 +43,15 @@ type subtree struct {
 	overflow bool // blobs hang below it
 }
 
-// lists is what the groups say.
-type lists struct {
-	space  space
-	toFree []subtree
-	chain  []ref // pages of the groups, newest first
+// freeList is the free list in memory: the result of replaying its groups.
+type freeList struct {
+	allocator allocator
+	toFree    []subtree
+	chain     []ref // pages of the groups, newest first
 }
 
-func (l *lists) clone() lists {
-	return lists{space: l.space.clone(), toFree: append([]subtree(nil), l.toFree...), chain: l.chain}
+func (l *freeList) clone() freeList {
+	return freeList{allocator: l.allocator.clone(), toFree: append([]subtree(nil), l.toFree...), chain: l.chain}
 }
 
 func word(tag, value uint64) uint64 { return tag<<56 | value }
@@ -69,33 +69,33 @@ func extentWords(words []uint64, tag uint64, all []extent) []uint64 {
 	return words
 }
 
-// changeWords says what a checkpoint took and freed, after what was freed through
-// ripe had become available.
-func (l *lists) changeWords(ripe uint64, taken, gone []extent) []uint64 {
-	words := extentWords([]uint64{word(wordRipe, ripe)}, wordTaken, taken)
-	return l.toFreeWords(extentWords(words, wordFreed, gone))
+// changeWords encodes an incremental group: the pages that a checkpoint allocated and freed,
+// after those freed up to checkpoint reusable had become available.
+func (l *freeList) changeWords(reusable uint64, allocated, freed []extent) []uint64 {
+	words := extentWords([]uint64{word(wordReusable, reusable)}, wordAllocated, allocated)
+	return l.toFreeWords(extentWords(words, wordFreed, freed))
 }
 
-// fullWords says everything; gone is what checkpoint ckpt freed.
-func (l *lists) fullWords(ckpt uint64, gone []extent) []uint64 {
+// fullWords encodes a full group; freed are the pages that checkpoint ckpt freed.
+func (l *freeList) fullWords(ckpt uint64, freed []extent) []uint64 {
 	var words []uint64
-	if runs, few := l.space.runs(len(l.space.avail)); few {
-		words = extentWords([]uint64{word(wordAt, 0)}, wordFreed, runs)
+	if runs, few := l.allocator.runs(len(l.allocator.avail)); few {
+		words = extentWords([]uint64{word(wordFreedBy, 0)}, wordFreed, runs)
 	} else {
-		words = append([]uint64{word(wordBits, uint64(len(l.space.avail)))}, l.space.avail...)
+		words = append([]uint64{word(wordBits, uint64(len(l.allocator.avail)))}, l.allocator.avail...)
 	}
-	at := uint64(0)
-	for _, p := range l.space.pending {
-		if p.at != at {
-			at = p.at
-			words = append(words, word(wordAt, at))
+	freedBy := uint64(0)
+	for _, p := range l.allocator.pending {
+		if p.freedBy != freedBy {
+			freedBy = p.freedBy
+			words = append(words, word(wordFreedBy, freedBy))
 		}
 		words = append(words, extentWord(wordFreed, p.extent))
 	}
-	return l.toFreeWords(extentWords(append(words, word(wordAt, ckpt)), wordFreed, gone))
+	return l.toFreeWords(extentWords(append(words, word(wordFreedBy, ckpt)), wordFreed, freed))
 }
 
-func (l *lists) toFreeWords(words []uint64) []uint64 {
+func (l *freeList) toFreeWords(words []uint64) []uint64 {
 	for _, t := range l.toFree {
 		v := uint64(t.level)
 		if t.overflow {
@@ -106,15 +106,15 @@ func (l *lists) toFreeWords(words []uint64) []uint64 {
 	return words
 }
 
-// readLists follows the chain from the newest group.
-func (f *pages) readLists(m *metaPage) (*lists, error) {
-	l := &lists{space: space{end: m.pages}}
+// readFreeList follows the chain from the newest group.
+func (f *pageReader) readFreeList(m *metaPage) (*freeList, error) {
+	l := &freeList{allocator: allocator{end: m.pages}}
 	groups, err := f.readGroups(m, l)
 	if err != nil {
 		return nil, err
 	}
 	for k := len(groups) - 1; k >= 0; k-- {
-		if reason := l.play(groups[k], k == 0); reason != "" {
+		if reason := l.replay(groups[k], k == 0); reason != "" {
 			return nil, fmt.Errorf("%w: lists of checkpoint %d: %s", ErrDamaged, groups[k].ckpt, reason)
 		}
 	}
@@ -127,10 +127,10 @@ type group struct {
 	words []uint64
 }
 
-func (f *pages) readGroups(m *metaPage, l *lists) ([]group, error) {
+func (f *pageReader) readGroups(m *metaPage, l *freeList) ([]group, error) {
 	var groups []group
 	buf := make([]byte, PageSize)
-	for r := m.lists; r.page != 0; {
+	for r := m.freeList; r.page != 0; {
 		if len(l.chain) >= int(m.pages) {
 			return nil, fmt.Errorf("%w: the chain of lists is endless", ErrDamaged)
 		}
@@ -154,29 +154,29 @@ func (f *pages) readGroups(m *metaPage, l *lists) ([]group, error) {
 	return groups, nil
 }
 
-// play applies a group; newest says whether its list of subtrees counts. It returns
-// what can't be, empty if all can.
-func (l *lists) play(g group, newest bool) string {
-	at := g.ckpt
+// replay applies a group. Only the newest group's subtrees are kept. It returns the reason why
+// the group is invalid, or "".
+func (l *freeList) replay(g group, newest bool) string {
+	freedBy := g.ckpt
 	for k := 0; k < len(g.words); k++ {
 		w := g.words[k]
 		switch left := len(g.words) - k - 1; w >> 56 {
-		case wordFreed, wordTaken:
-			if reason := l.playExtent(w, at); reason != "" {
+		case wordFreed, wordAllocated:
+			if reason := l.replayExtent(w, freedBy); reason != "" {
 				return reason
 			}
 		case wordBits:
 			n := wordValue(w)
-			if n > uint64(left) || !l.space.load(g.words[k+1:k+1+int(n)]) {
+			if n > uint64(left) || !l.allocator.load(g.words[k+1:k+1+int(n)]) {
 				return "free pages that can't be"
 			}
 			k += int(n)
-		case wordRipe:
-			if !l.space.ripen(wordValue(w)) {
+		case wordReusable:
+			if !l.allocator.releasePending(wordValue(w)) {
 				return "a page is free twice"
 			}
-		case wordAt:
-			at = wordValue(w)
+		case wordFreedBy:
+			freedBy = wordValue(w)
 		case wordToFree:
 			if left < 2 {
 				return "cut off"
@@ -193,20 +193,20 @@ func (l *lists) play(g group, newest bool) string {
 	return ""
 }
 
-// playExtent applies a word about neighbouring pages.
-func (l *lists) playExtent(w, at uint64) string {
+// replayExtent applies a word about neighbouring pages.
+func (l *freeList) replayExtent(w, freedBy uint64) string {
 	e := wordExtent(w)
 	switch {
-	case e.page < firstPage || e.n == 0 || uint64(e.page)+uint64(e.n) > uint64(l.space.end):
+	case e.page < firstPage || e.n == 0 || uint64(e.page)+uint64(e.n) > uint64(l.allocator.end):
 		return "pages that can't be"
-	case w>>56 == wordTaken && !l.space.unset(e):
+	case w>>56 == wordAllocated && !l.allocator.markUsed(e):
 		return "taken pages that were not free"
-	case w>>56 == wordTaken:
-	case at > 0:
-		l.space.free(e, at)
+	case w>>56 == wordAllocated:
+	case freedBy > 0:
+		l.allocator.free(e, freedBy)
 	default:
 		for p := e.page; p < e.page+e.n; p++ {
-			if !l.space.add(p) {
+			if !l.allocator.add(p) {
 				return "a page is free twice"
 			}
 		}
@@ -214,26 +214,27 @@ func (l *lists) playExtent(w, at uint64) string {
 	return ""
 }
 
-// load takes the bits of what may be used from the lists; false if they can't be.
-func (s *space) load(words []uint64) bool {
+// load sets the bitmap of available pages from a full group. It returns false if the bitmap is
+// invalid.
+func (s *allocator) load(words []uint64) bool {
 	if len(words) > int(s.end/64)+1 {
 		return false
 	}
-	s.avail, s.count, s.from = append(s.avail[:0], words...), 0, 0
+	s.avail, s.availPages, s.firstWord = append(s.avail[:0], words...), 0, 0
 	for _, w := range words {
-		s.count += uint64(bits.OnesCount64(w))
+		s.availPages += uint64(bits.OnesCount64(w))
 	}
 	for p := s.end; int(p/64) < len(words); p++ {
-		if s.has(p) {
+		if s.isAvailable(p) {
 			return false
 		}
 	}
-	return !s.has(0) && !s.has(1)
+	return !s.isAvailable(0) && !s.isAvailable(1)
 }
 
-// listsWriter writes a group, a page at a time, from the last page: each points to
+// freeListWriter writes a group, a page at a time, from the last page: each points to
 // the next one.
-type listsWriter struct {
+type freeListWriter struct {
 	pages []uint32
 	words []uint64
 	full  bool
@@ -241,58 +242,60 @@ type listsWriter struct {
 	chain []ref // written pages, last first
 }
 
-// compose decides what the group says, and takes its pages. Taking a page is itself
-// something that the lists say, so what may be needed is taken first.
-func (c *Checkpoint) compose() {
-	w, l := &c.w, &c.lists
-	w.taken = extents(w.taken)
-	gone := extents(w.freed)
-	c.cut = l.space.cut(c.t.vacuum / cutPart)
-	change := len(w.taken) + len(gone) + 3*len(l.toFree) + 1
-	avail := len(l.space.avail) + 1
-	if runs, few := l.space.runs(avail); few {
+// composeFreeList chooses between a full and an incremental group, and encodes it. The group
+// must record the allocation of its own pages, so those are allocated first, by an upper bound.
+func (c *Checkpoint) composeFreeList() {
+	w, l := &c.w, &c.freeList
+	w.allocated = coalesce(w.allocated)
+	freed := coalesce(w.freed)
+	c.trimmedPages = l.allocator.trimTail(c.t.vacuumPages / minTrimDivisor)
+	change := len(w.allocated) + len(freed) + 3*len(l.toFree) + 1
+	avail := len(l.allocator.avail) + 1
+	if runs, few := l.allocator.runs(avail); few {
 		avail = len(runs) + 1
 	}
-	all := avail + 2*len(l.space.pending) + 1 + len(gone) + 3*len(l.toFree)
-	most := listPages(all)
+	all := avail + 2*len(l.allocator.pending) + 1 + len(freed) + 3*len(l.toFree)
+	fullPages := listPages(all)
 	out := &c.group
-	out.full = c.cut > 0 || len(l.chain) == 0 || most <= listPages(change) || len(l.chain) > 4+2*most || c.listsLieHigh()
+	out.full = c.trimmedPages > 0 || len(l.chain) == 0 || fullPages <= listPages(change) || len(l.chain) > 4+2*fullPages || c.mustMoveFreeList()
 	need := change
 	if out.full {
 		for _, r := range l.chain {
-			gone = append(gone, extent{r.page, 1})
+			freed = append(freed, extent{r.page, 1})
 		}
 		need = all + len(l.chain)
-		gone = extents(gone)
+		freed = coalesce(freed)
 		l.chain = nil
 	} else if len(l.chain) > 0 {
 		out.next = l.chain[0]
 	}
 	for range listPages(need) {
-		out.pages = append(out.pages, w.take())
+		out.pages = append(out.pages, w.allocate())
 	}
-	w.taken, w.freed = extents(w.taken), gone
+	w.allocated, w.freed = coalesce(w.allocated), freed
 	if out.full {
-		out.words = l.fullWords(c.meta.ckpt, gone)
+		out.words = l.fullWords(c.meta.ckpt, freed)
 	} else {
-		out.words = l.changeWords(c.ripe, w.taken, gone)
+		out.words = l.changeWords(c.reusableThrough, w.allocated, freed)
 	}
 	if len(out.words) > len(out.pages)*chainWords {
 		assertf("%d words of lists on %d pages", len(out.words), len(out.pages))
 	}
 }
 
-// listsLieHigh reports whether a page of the lists has to be moved.
-func (c *Checkpoint) listsLieHigh() bool {
-	for _, r := range c.lists.chain {
-		if c.m.move != nil && r.page >= c.m.move.above {
+// mustMoveFreeList reports whether a page of the free list lies in the tail that vacuum is
+// emptying.
+func (c *Checkpoint) mustMoveFreeList() bool {
+	for _, r := range c.freeList.chain {
+		if c.merge.mover != nil && r.page >= c.merge.mover.tailStart {
 			return true
 		}
 	}
 	return false
 }
 
-// listPages is how many pages take that many words, and one more for each page.
+// listPages returns how many pages hold that many words, plus a word for each page's own
+// allocation.
 func listPages(words int) int { return 1 + (words+2)/(chainWords-1) }
 
 // writeGroupPage writes the last page of the group that isn't written yet.
@@ -300,7 +303,7 @@ func (c *Checkpoint) writeGroupPage() error {
 	g := &c.group
 	i := len(g.pages) - 1
 	part := g.words[min(i*chainWords, len(g.words)):]
-	buf, err := c.w.room(g.pages[i], 1)
+	buf, err := c.w.buffer(g.pages[i], 1)
 	if err != nil {
 		return err
 	}

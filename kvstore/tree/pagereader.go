@@ -8,16 +8,16 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// pages reads the pages of one file, and checks each against the pointer to it
+// pageReader reads the pages of one file, and checks each against the pointer to it
 // when it comes from disk. Any goroutine may use it.
-type pages struct {
+type pageReader struct {
 	file  disk.File
 	cache *Cache // nil: every page is read from disk, by copyTo only
 	tree  uint64
 }
 
 // readAt fills buf with what lies in the file from a page on.
-func (f *pages) readAt(buf []byte, page uint32) error {
+func (f *pageReader) readAt(buf []byte, page uint32) error {
 	n, err := f.file.ReadAt(buf, int64(page)*PageSize)
 	if n == len(buf) {
 		return nil
@@ -28,9 +28,9 @@ func (f *pages) readAt(buf []byte, page uint32) error {
 	return fmt.Errorf("tree: page %d can't be read: %w", page, err)
 }
 
-// load returns the page that r means, from the cache or from disk into it. The
+// load returns the page that r points to, from the cache or from disk into it. The
 // caller unpins it.
-func (f *pages) load(r ref, k kind, level int) (pin, error) {
+func (f *pageReader) load(r ref, k kind, level int) (pin, error) {
 	if p, ok := f.cached(r, k, level); ok {
 		return p, nil
 	}
@@ -50,7 +50,7 @@ func (f *pages) load(r ref, k kind, level int) (pin, error) {
 
 // cached pins the page if the cache has it. Kind and level are compared again: two
 // pointers of a file that isn't ours may disagree about what a page is.
-func (f *pages) cached(r ref, k kind, level int) (pin, bool) {
+func (f *pageReader) cached(r ref, k kind, level int) (pin, bool) {
 	p, ok := f.cache.get(f.tree, r)
 	if ok && (kind(p.buf[0]) != k || int(p.buf[1]) != level) {
 		f.cache.unpin(p)
@@ -59,19 +59,19 @@ func (f *pages) cached(r ref, k kind, level int) (pin, bool) {
 	return p, ok
 }
 
-func (f *pages) unpin(p pin) { f.cache.unpin(p) }
+func (f *pageReader) unpin(p pin) { f.cache.unpin(p) }
 
-// read fills buf with the page that r means, from disk.
-func (f *pages) read(buf []byte, r ref, k kind, level int) error {
-	return f.readTwice(buf, r.page, func() error { return fits(buf, r, k, level) })
+// read fills buf with the page that r points to, from disk.
+func (f *pageReader) read(buf []byte, r ref, k kind, level int) error {
+	return f.readVerified(buf, r.page, func() error { return verifyPage(buf, r, k, level) })
 }
 
-// readTwice is readAt, and again if what came doesn't fit: a drive may give the bytes of another
-// place, once, and a store in order would be called damaged.
-func (f *pages) readTwice(buf []byte, page uint32, fits func() error) (err error) {
+// readVerified reads and verifies, and tries once more after ErrDamaged: a single misdirected
+// read must not make a sound store look damaged.
+func (f *pageReader) readVerified(buf []byte, page uint32, verify func() error) (err error) {
 	for range 2 {
 		if err = f.readAt(buf, page); err == nil {
-			err = fits()
+			err = verify()
 		}
 		if !errors.Is(err, ErrDamaged) {
 			return err
@@ -82,7 +82,7 @@ func (f *pages) readTwice(buf []byte, page uint32, fits func() error) (err error
 
 // copyTo fills buf with the page, leaving the cache as it is: for callers that
 // read everything once. It reports whether the cache had it.
-func (f *pages) copyTo(buf []byte, r ref, k kind, level int) (cached bool, err error) {
+func (f *pageReader) copyTo(buf []byte, r ref, k kind, level int) (cached bool, err error) {
 	if f.copyCached(buf, r, k, level) {
 		return true, nil
 	}
@@ -90,7 +90,7 @@ func (f *pages) copyTo(buf []byte, r ref, k kind, level int) (cached bool, err e
 }
 
 // copyCached fills buf with the page if the cache has it.
-func (f *pages) copyCached(buf []byte, r ref, k kind, level int) bool {
+func (f *pageReader) copyCached(buf []byte, r ref, k kind, level int) bool {
 	if f.cache == nil {
 		return false
 	}

@@ -19,15 +19,15 @@ import (
 // content is what is visible somewhere, in the plainest form.
 type content map[string]string
 
-// over returns what is visible through a layer, key by key.
-func (below content) over(l *layer) content {
+// over returns what is visible through a memtable, key by key.
+func (below content) over(l *memtable) content {
 	above := content{}
 	for k, v := range below {
 		if !l.covers(k) {
 			above[k] = v
 		}
 	}
-	l.cells.Scan(func(k string, c cell) bool {
+	l.entries.Scan(func(k string, c entry) bool {
 		if delete(above, k); !c.deleted() {
 			above[k] = string(l.values.of(c))
 		}
@@ -36,19 +36,19 @@ func (below content) over(l *layer) content {
 	return above
 }
 
-// inspect holds all that a layer counts and remembers against what is below it.
-func inspect(t rapid.TB, what string, l *layer, below content) content {
+// inspect holds all that a memtable counts and remembers against what is below it.
+func inspect(t rapid.TB, what string, l *memtable, below content) content {
 	over, deleted, open, clearedKeys := 0, 0, 0, 0
-	l.cells.Scan(func(k string, c cell) bool {
+	l.entries.Scan(func(k string, c entry) bool {
 		_, visible := below[k]
-		if c.open() && !c.below() && !c.deleted() && !l.covers(k) {
+		if c.unresolved() && !c.shadows() && !c.deleted() && !l.covers(k) {
 			open++
 			return true
 		}
-		if visible = visible && !l.covers(k); c.open() || visible != c.below() || c.deleted() && !c.below() {
+		if visible = visible && !l.covers(k); c.unresolved() || visible != c.shadows() || c.deleted() && !c.shadows() {
 			t.Fatalf("%s: %q is visible below: %v, but its cell is %b", what, k, visible, c)
 		}
-		if c.below() {
+		if c.shadows() {
 			over++
 		}
 		if c.deleted() {
@@ -57,7 +57,7 @@ func inspect(t rapid.TB, what string, l *layer, below content) content {
 		return true
 	})
 	last := ""
-	l.cleared.Scan(func(prefix string, c clearing) bool {
+	l.cleared.Scan(func(prefix string, c prefixTombstone) bool {
 		n := 0
 		for k := range below {
 			if strings.HasPrefix(k, prefix) {
@@ -65,22 +65,22 @@ func inspect(t rapid.TB, what string, l *layer, below content) content {
 			}
 		}
 		clearedKeys += n
-		if n != c.below || n == 0 || clearedKeys > n && strings.HasPrefix(prefix, last) {
-			t.Fatalf("%s: %d keys cleared below %q after %q, it says %d", what, n, prefix, last, c.below)
+		if n != c.hiddenKeys || n == 0 || clearedKeys > n && strings.HasPrefix(prefix, last) {
+			t.Fatalf("%s: %d keys cleared below %q after %q, it says %d", what, n, prefix, last, c.hiddenKeys)
 		}
 		last = prefix
 		return true
 	})
 	above := below.over(l)
-	gain, err := l.gain(func(key string) (bool, error) { _, ok := below[key]; return ok, nil })
-	if l.over != over || l.deleted != deleted || l.open != open || gain != len(above)-len(below) || err != nil {
+	gain, err := l.netKeys(func(key string) (bool, error) { _, ok := below[key]; return ok, nil })
+	if l.shadowing != over || l.tombstones != deleted || l.unresolved != open || gain != len(above)-len(below) || err != nil {
 		t.Fatalf("%s: over %d, deleted %d, open %d, gain %d, it says %d, %d, %d, %d (%v)", what,
-			over, deleted, open, len(above)-len(below), l.over, l.deleted, l.open, gain, err)
+			over, deleted, open, len(above)-len(below), l.shadowing, l.tombstones, l.unresolved, gain, err)
 	}
 	return above
 }
 
-// inspectStore inspects all layers of a store and returns what is visible.
+// inspectStore inspects all memtables of a store and returns what is visible.
 func inspectStore(t rapid.TB, s *Store) content {
 	b := s.base.p.Load()
 	below := content{}
@@ -93,19 +93,19 @@ func inspectStore(t rapid.TB, s *Store) content {
 			t.Fatal(c.Err())
 		}
 	}
-	if b.frozen != nil {
-		below = inspect(t, "frozen", &b.frozen.layer, below)
+	if b.immutable != nil {
+		below = inspect(t, "frozen", &b.immutable.memtable, below)
 	}
-	least, most := b.bounds()
-	if n, err := b.keys(); n != len(below) || err != nil || least > n || most < n {
+	least, most := b.keyCountBounds()
+	if n, err := b.keyCount(); n != len(below) || err != nil || least > n || most < n {
 		t.Fatalf("base of %d keys says %d, between %d and %d: %v", len(below), n, least, most, err)
 	}
-	return inspect(t, "active", &s.txn.table.layer, below)
+	return inspect(t, "active", &s.txn.mutable.memtable, below)
 }
 
-// TestLayers_RememberWhatIsBelow inspects every bit and count after each instance
+// TestMemtables_TrackShadowedKeys inspects every bit and count after each instance
 // of a random history, with slices at random in between, and inside updates.
-func TestLayers_RememberWhatIsBelow(t *testing.T) {
+func TestMemtables_TrackShadowedKeys(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var s *Store
 		opts := functions()
@@ -134,8 +134,8 @@ func TestLayers_RememberWhatIsBelow(t *testing.T) {
 	})
 }
 
-// TestDeletePrefix_IsOneTombstone deletes most of what tree and tables hold, in one
-// update: the tables then remember the prefix, and no key. It may be undone.
+// TestDeletePrefix_IsOneTombstone deletes most of what tree and memtables hold, in one
+// update: the memtables then remember the prefix, and no key. It may be undone.
 func TestDeletePrefix_IsOneTombstone(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 40, FreezeBytes: 1 << 40})
 	load := func(kind string) {
@@ -158,8 +158,8 @@ func TestDeletePrefix_IsOneTombstone(t *testing.T) {
 	results := applyValue(s, core.EncodeBatch([][]byte{undone, command.Encode(command.DeletePrefix{Prefix: "0/"}), done}))
 	require.Equal(t, failed(command.CodeNotFound, "absent"), results[0])
 	require.Equal(t, command.Result{Count: 3 * 334}, results[1])
-	require.Equal(t, 2, s.txn.table.cleared.Len())
-	require.Equal(t, 333+1, s.txn.table.cells.Len())
+	require.Equal(t, 2, s.txn.mutable.cleared.Len())
+	require.Equal(t, 333+1, s.txn.mutable.entries.Len())
 	inspectStore(t, s)
 	settle(s)
 	require.Equal(t, 3*333+1, keyCount(view(s)))
@@ -167,8 +167,8 @@ func TestDeletePrefix_IsOneTombstone(t *testing.T) {
 
 	results = applyValue(s, core.EncodeBatch([][]byte{command.Encode(command.DeletePrefix{})}))
 	require.Equal(t, command.Result{Count: 3*333 + 1}, results[0])
-	require.Equal(t, 1, s.txn.table.cleared.Len())
-	require.Zero(t, s.txn.table.cells.Len())
+	require.Equal(t, 1, s.txn.mutable.cleared.Len())
+	require.Zero(t, s.txn.mutable.entries.Len())
 	require.True(t, s.Freeze())
 	settle(s)
 	require.Zero(t, s.Stats().Keys)
@@ -208,23 +208,23 @@ func TestCursor_SkipsWhatIsCleared(t *testing.T) {
 func TestDropPrefix_BothWays(t *testing.T) {
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 2))
-		l := newLayer()
+		l := newMemtable()
 		want := content{}
 		for range rng.IntN(3000) {
 			k := fmt.Sprintf("%c%d", "abc"[rng.IntN(3)], rng.IntN(5000))
-			l.put(k, cellHere)
+			l.put(k, entryPresent)
 			want[k] = k
 		}
-		copied := l.share()
+		copied := l.clone()
 		n := 0
-		ascendPrefix(&l.cells, "b1", func(string, cell) { n++ })
-		dropPrefix(&l.cells, "b1", n)
+		ascendPrefix(&l.entries, "b1", func(string, entry) { n++ })
+		dropPrefix(&l.entries, "b1", n)
 		for k := range want { // any order
-			if _, ok := l.cells.Get(k); ok == strings.HasPrefix(k, "b1") {
+			if _, ok := l.entries.Get(k); ok == strings.HasPrefix(k, "b1") {
 				t.Fatalf("seed %d: %q", seed, k)
 			}
 		}
-		require.Equal(t, len(want)-n, l.cells.Len(), "seed %d", seed)
-		require.Equal(t, len(want), copied.cells.Len(), "seed %d", seed)
+		require.Equal(t, len(want)-n, l.entries.Len(), "seed %d", seed)
+		require.Equal(t, len(want), copied.entries.Len(), "seed %d", seed)
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 // Where much was deleted walks skip what others have passed, and see each key that was
 // written there since.
-func TestSpans_HideNothing(t *testing.T) {
+func TestEmptyRanges_HideNoVisibleKey(t *testing.T) {
 	const n = 400
 	key := rapid.Custom(func(t *rapid.T) string { return fmt.Sprintf("%03d", rapid.IntRange(0, n-1).Draw(t, "key")) })
 	prefix := rapid.Custom(func(t *rapid.T) string { return key.Draw(t, "of")[:rapid.IntRange(0, 3).Draw(t, "bytes")] })

@@ -7,11 +7,11 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// sums adds up over ranges of a map that doesn't change any more. It keeps the sums of
-// blocks of neighbours, so each entry is looked into a few times at most, whatever ranges
-// are asked for, and however often. One goroutine uses it.
-type sums[V any] struct {
-	blocks []int // unknownSum: nobody has asked yet
+// rangeSums computes sums over key ranges of an immutable map. It caches the sum of each block
+// of sumBlock neighbours, so that repeated questions don't visit every entry again. It is not
+// safe for concurrent use.
+type rangeSums[V any] struct {
+	blocks []int // unknownSum until first needed
 }
 
 const (
@@ -20,7 +20,7 @@ const (
 )
 
 // prefix is the sum of value over the entries whose keys have the prefix.
-func (s *sums[V]) prefix(m *btree.Map[string, V], prefix string, value func(string, V) int) (sum int) {
+func (s *rangeSums[V]) prefix(m *btree.Map[string, V], prefix string, value func(string, V) int) (sum int) {
 	from, to := rank(m, prefix), m.Len()
 	if end, some := prefixEnd(prefix); some {
 		to = rank(m, end)
@@ -38,7 +38,7 @@ func (s *sums[V]) prefix(m *btree.Map[string, V], prefix string, value func(stri
 }
 
 // block is the sum over a whole block.
-func (s *sums[V]) block(m *btree.Map[string, V], k int, value func(string, V) int) int {
+func (s *rangeSums[V]) block(m *btree.Map[string, V], k int, value func(string, V) int) int {
 	for len(s.blocks) <= k {
 		s.blocks = append(s.blocks, unknownSum)
 	}
