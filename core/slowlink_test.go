@@ -10,7 +10,7 @@ import (
 )
 
 // link makes every way between two nodes one TCP connection of so many bytes a second, as
-// package realnet has it: first in, first out, and what comes when 64 MiB wait is dropped.
+// package realnet/peer has it: first in, first out, and what comes when 64 MiB wait is dropped.
 func (c *cluster) link(rate int) {
 	free := map[[2]Seat]Instant{}
 	takes := func(bytes int) time.Duration { return time.Duration(bytes) * time.Second / time.Duration(rate) }

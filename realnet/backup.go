@@ -4,26 +4,31 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
-	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
 // backupChunk is how much of a checkpoint is read at a time, in bytes.
 const backupChunk = 1 << 20
 
-// backup waits for its turn, writes what is applied to the store, makes a copy of that
-// checkpoint beside it, compact and verified like a snapshot, and returns it to be read.
-// The copy goes with Close. It is given up when over is closed.
-func (s *Server) backup(over <-chan struct{}) (size int64, from io.ReadCloser, err error) {
-	if err := s.backups.begin(over, backupWait); err != nil {
+// Backup writes a checkpoint, copies it to a compact and verified store file, and returns that file
+// for reading; closing the reader removes it. It waits while maxBackups are running, and gives up when
+// cancel is closed.
+func (s *Server) Backup(cancel <-chan struct{}) (size int64, from io.ReadCloser, err error) {
+	if err := s.backups.begin(cancel, backupWait); err != nil {
 		return 0, nil, err
 	}
-	c, err := s.copyStore(over)
+	c, err := s.copyStore(cancel)
 	if err != nil {
 		s.backups.end()
 		return 0, nil, err
@@ -32,22 +37,22 @@ func (s *Server) backup(over <-chan struct{}) (size int64, from io.ReadCloser, e
 }
 
 // copyStore makes a copy for a backup that has its turn.
-func (s *Server) copyStore(over <-chan struct{}) (*storeCopy, error) {
+func (s *Server) copyStore(cancel <-chan struct{}) (*storeCopy, error) {
 	written := make(chan error, 1)
-	s.checkpoint(func(err error) { written <- err })
+	s.Checkpoint(func(err error) { written <- err })
 	select {
 	case err := <-written:
 		if err != nil {
 			return nil, err
 		}
-	case <-over:
-		return nil, errStopped
+	case <-cancel:
+		return nil, service.ErrStopped
 	}
 	var e core.Export
 	var have int64 // bytes of the store's pages in use
-	err := s.onLoop(over, func() {
-		tree := &s.loop.figures.Load().Store.Tree
-		e, have = s.store.Export(), tree.FileBytes-int64(tree.FreePages)*storePageBytes
+	err := s.onLoop(cancel, func() {
+		file := &s.loop.sample.Load().Store.Tree
+		e, have = s.store.Export(), file.FileBytes-int64(file.FreePages)*tree.PageSize
 	})
 	if err != nil {
 		return nil, err
@@ -56,32 +61,18 @@ func (s *Server) copyStore(over <-chan struct{}) (*storeCopy, error) {
 		return nil, errors.New("there is no checkpoint yet")
 	}
 	defer e.Close()
-	if err := s.backups.hasRoom(have); err != nil {
+	if err := s.backups.checkSpace(have); err != nil {
 		return nil, err
 	}
-	path := fmt.Sprintf("%s%s%d", s.cfg.StoreFile, backupMark, s.backups.number.Add(1))
-	if err := s.copyOut(e, path, over); err != nil {
+	path := fmt.Sprintf("%s%s%d", s.cfg.StoreFile, backupInfix, s.backups.number.Add(1))
+	if err := s.copyOut(e, path, cancel); err != nil {
 		return nil, fmt.Errorf("backup: %w", err)
 	}
 	return openCopy(s.backups, path)
 }
 
-// onLoop runs f on the loop's goroutine and waits for it, or until over is closed.
-func (s *Server) onLoop(over <-chan struct{}, f func()) error {
-	done := make(chan struct{})
-	if err := s.mail.putAdmin(func(*replica.Replica, core.Instant) { f(); close(done) }); err != nil {
-		return err
-	}
-	select {
-	case <-done:
-		return nil
-	case <-over:
-		return errStopped
-	}
-}
-
 // copyOut builds a store of its own from a checkpoint.
-func (s *Server) copyOut(e core.Export, path string, over <-chan struct{}) error {
+func (s *Server) copyOut(e core.Export, path string, cancel <-chan struct{}) error {
 	to, err := kvstore.Open(kvstore.Options{Disk: s.storeDisk, Path: path})
 	if err != nil {
 		return err
@@ -90,7 +81,7 @@ func (s *Server) copyOut(e core.Export, path string, over <-chan struct{}) error
 	if err != nil {
 		return err
 	}
-	if err = s.fill(in, e, over); err == nil {
+	if err = s.fill(in, e, cancel); err == nil {
 		err = in.Finish()
 	}
 	if err != nil {
@@ -100,11 +91,11 @@ func (s *Server) copyOut(e core.Export, path string, over <-chan struct{}) error
 }
 
 // fill gives a copy all that the checkpoint has.
-func (s *Server) fill(in core.Import, e core.Export, over <-chan struct{}) error {
+func (s *Server) fill(in core.Import, e core.Export, cancel <-chan struct{}) error {
 	var last []byte
 	for begin, done := true, false; !done; begin = false {
 		select {
-		case <-over:
+		case <-cancel:
 			return errors.New("the client has gone")
 		default:
 		}
@@ -113,7 +104,7 @@ func (s *Server) fill(in core.Import, e core.Export, over <-chan struct{}) error
 		if chunk, last, done, err = e.Read(last, begin, backupChunk); err != nil {
 			return err
 		}
-		if err := s.backups.hasRoom(int64(len(chunk))); err != nil { // others take some too
+		if err := s.backups.checkSpace(int64(len(chunk))); err != nil { // others take some too
 			return err
 		}
 		if err := in.Add(chunk); err != nil {
@@ -126,31 +117,31 @@ func (s *Server) fill(in core.Import, e core.Export, over <-chan struct{}) error
 // storeCopy is a backup that is being read.
 type storeCopy struct {
 	disk.File
-	of       *backups
-	path     string
-	began    time.Time // being read
-	at, size int64
+	backups      *backups
+	path         string
+	began        time.Time // being read
+	offset, size int64
 }
 
-func openCopy(of *backups, path string) (*storeCopy, error) {
-	f, err := of.disk.Open(path)
+func openCopy(b *backups, path string) (*storeCopy, error) {
+	f, err := b.disk.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	size, err := f.Size()
 	if err != nil {
-		return nil, errors.Join(err, f.Close(), of.disk.Remove(path))
+		return nil, errors.Join(err, f.Close(), b.disk.Remove(path))
 	}
-	return &storeCopy{File: f, of: of, path: path, began: time.Now(), size: size}, nil
+	return &storeCopy{File: f, backups: b, path: path, began: time.Now(), size: size}, nil
 }
 
 // Read implements io.Reader.
 func (c *storeCopy) Read(p []byte) (int, error) {
-	if c.of.tooSlow(c.at, c.began) {
+	if c.backups.tooSlow(c.offset, c.began) {
 		return 0, errSlowBackup
 	}
-	n, err := c.ReadAt(p[:min(int64(len(p)), c.size-c.at)], c.at)
-	if c.at += int64(n); n > 0 {
+	n, err := c.ReadAt(p[:min(int64(len(p)), c.size-c.offset)], c.offset)
+	if c.offset += int64(n); n > 0 {
 		return n, nil
 	}
 	if err == nil {
@@ -161,12 +152,12 @@ func (c *storeCopy) Read(p []byte) (int, error) {
 
 // Close removes the copy.
 func (c *storeCopy) Close() error {
-	defer c.of.end()
-	return errors.Join(c.File.Close(), c.of.disk.Remove(c.path))
+	defer c.backups.end()
+	return errors.Join(c.File.Close(), c.backups.disk.Remove(c.path))
 }
 
-// backupMark is in the names of copies.
-const backupMark = ".backup-"
+// backupInfix is in the names of copies.
+const backupInfix = ".backup-"
 
 // removeCopies removes what a crash left of backups.
 func removeCopies(d disk.Disk, storeFile string) error {
@@ -175,11 +166,97 @@ func removeCopies(d disk.Disk, storeFile string) error {
 		return err
 	}
 	for _, name := range names {
-		if strings.HasPrefix(name, storeFile+backupMark) {
+		if strings.HasPrefix(name, storeFile+backupInfix) {
 			if err := d.Remove(name); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// Bounds of the copies of the store that are made for backups.
+const (
+	maxBackups    = 2                // at a time; the next client waits
+	backupWait    = time.Minute      // for so long
+	backupReserve = 512 << 20        // bytes that they leave free, but not more than half of what there was
+	minBackupRate = 1 << 20          // bytes per second that a client takes at least, while another one waits
+	backupGrace   = 10 * time.Second // before that counts
+)
+
+var (
+	errManyBackups = &command.Error{Code: command.CodeMaxConnections,
+		Message: fmt.Sprintf("%d backups of this node are under way: try again later, or another node", maxBackups)}
+	errSlowBackup = errors.New("its client takes too little at a time, and another one waits for its backup")
+)
+
+// backups limits the running backups of a node: their number, and the disk space of their copies
+// together.
+type backups struct {
+	disk    disk.Disk
+	slots   chan struct{} // as many as may be under way
+	waiting atomic.Int32  // clients that wait for a turn
+	number  atomic.Uint64 // of the newest copy; it is in its name
+
+	mu      sync.Mutex
+	running int
+	reserve uint64 // bytes that stay free; set by the first of those under way
+}
+
+func newBackups(d disk.Disk) *backups {
+	return &backups{disk: d, slots: make(chan struct{}, maxBackups)}
+}
+
+// begin waits for a slot, until cancel is closed or wait has passed.
+func (b *backups) begin(cancel <-chan struct{}, wait time.Duration) error {
+	b.waiting.Add(1)
+	defer b.waiting.Add(-1)
+	late := time.NewTimer(wait)
+	defer late.Stop()
+	select {
+	case b.slots <- struct{}{}:
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.running++
+		return nil
+	case <-late.C:
+		return errManyBackups
+	case <-cancel:
+		return service.ErrStopped
+	}
+}
+
+// end frees the slot, after the copy has been removed.
+func (b *backups) end() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.running--; b.running == 0 {
+		b.reserve = 0
+	}
+	<-b.slots
+}
+
+// checkSpace returns an error if writing more bytes would eat into the reserve.
+func (b *backups) checkSpace(more int64) error {
+	free, err := b.disk.Free()
+	if err != nil {
+		return err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.reserve == 0 {
+		b.reserve = min(backupReserve, free/2)
+	}
+	if free < b.reserve || int64(min(free-b.reserve, math.MaxInt64)) < more {
+		return fmt.Errorf("the disk has no room for a copy of the store: %d MiB are free, the copy takes %d, and %d must stay free",
+			free>>20, more>>20, b.reserve>>20)
+	}
+	return nil
+}
+
+// tooSlow reports whether a client that has taken so many bytes since began holds up another
+// one.
+func (b *backups) tooSlow(taken int64, began time.Time) bool {
+	d := time.Since(began)
+	return b.waiting.Load() > 0 && d > backupGrace && float64(taken) < minBackupRate*d.Seconds()
 }

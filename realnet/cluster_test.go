@@ -9,13 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 func (tr *trio) newClient() *client.Client {
 	tr.t.Helper()
 	cfg := client.Config{Cluster: "ricky", StallTimeout: time.Second}
 	for _, n := range tr.nodes {
-		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: n.addresses(n.ClientPort)})
+		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: n.Addresses(n.ClientPort)})
 	}
 	c, err := client.New(cfg)
 	require.NoError(tr.t, err)
@@ -26,7 +27,7 @@ func (tr *trio) newClient() *client.Client {
 // acknowledged.
 func (tr *trio) write(from, to int) {
 	tr.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), nettest.Patience)
 	defer cancel()
 	const writers = 64
 	var wg sync.WaitGroup

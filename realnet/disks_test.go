@@ -29,10 +29,10 @@ func TestSegment_FitsTheDisk(t *testing.T) {
 		{simdisk.NewMem(0), 64 << 20}, // it doesn't tell
 		{sized{size: 1 << 40}, 64 << 20},
 		{sized{size: 900 << 20}, 900 << 20 / 16},
-		{&split{log: sized{size: 512 << 20}}, 32 << 20},
-		{sized{size: leastDisk}, 4 << 20},
+		{&splitDisk{log: sized{size: 512 << 20}}, 32 << 20},
+		{sized{size: minDisk}, 4 << 20},
 	} {
-		got, err := c.segment(d.disk)
+		got, err := c.segmentSize(d.disk)
 		require.NoError(t, err)
 		require.Equal(t, d.want, got)
 	}
@@ -40,7 +40,7 @@ func TestSegment_FitsTheDisk(t *testing.T) {
 
 // Limit: disk of a node
 func TestSegment_ADiskThatIsTooSmallIsRefused(t *testing.T) {
-	_, err := (&Config{}).segment(sized{size: leastDisk - 1})
+	_, err := (&Config{}).segmentSize(sized{size: minDisk - 1})
 	require.ErrorIs(t, err, disk.ErrFull)
 	require.ErrorContains(t, err, "the disk of the log has 63 MiB, a node needs 64 MiB at least")
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
@@ -19,7 +21,7 @@ import (
 // hangs and once that this is over.
 func TestHanging_AJobCountsWithItsAge(t *testing.T) {
 	var text bytes.Buffer
-	teller := &hangTeller{log: slog.New(slog.NewTextHandler(&text, nil)), node: "n0"}
+	teller := &hangLogger{log: slog.New(slog.NewTextHandler(&text, nil)), node: "n0"}
 	w := &workers{}
 	at := time.Unix(1000, 0)
 	for k := range w.watches {
@@ -28,19 +30,18 @@ func TestHanging_AJobCountsWithItsAge(t *testing.T) {
 			after = importHangsAfter
 		}
 		text.Reset()
-		s.begin(at)
+		s.Begin(at)
 		require.Empty(t, w.hanging(at.Add(after-1)), "%v", kind)
-		_, longest := s.read(at.Add(after))
+		_, longest := s.Read(at.Add(after))
 		require.Equal(t, after, longest, "%v: the longest of late is still under way", kind)
 		for i := range 3 {
 			hanging := w.hanging(at.Add(after + time.Duration(i)*time.Second))
 			require.Len(t, hanging, 1, "%v", kind)
-			require.NotEmpty(t, jobWords[kind.String()])
-			require.Contains(t, hanging[0].String(), jobWords[kind.String()])
-			teller.look(hanging)
+			require.Regexp(t, `^\w.* for `, hanging[0].String(), "%v has no words", kind)
+			teller.observe(hanging)
 		}
-		s.end(at.Add(after + 3*time.Second))
-		teller.look(w.hanging(at.Add(after + 3*time.Second)))
+		s.End(at.Add(after + 3*time.Second))
+		teller.observe(w.hanging(at.Add(after + 3*time.Second)))
 		require.Equal(t, 2, strings.Count(text.String(), "\n"), "%s", &text)
 	}
 }
@@ -48,10 +49,10 @@ func TestHanging_AJobCountsWithItsAge(t *testing.T) {
 // A job that hangs for the second time has its own line.
 func TestHanging_TheNextJobIsAnotherOne(t *testing.T) {
 	var text bytes.Buffer
-	teller := &hangTeller{log: slog.New(slog.NewTextHandler(&text, nil))}
-	teller.look([]HangPage{{"sync", 9}})
-	teller.look([]HangPage{{"sync", 1}})
-	teller.look(nil)
+	teller := &hangLogger{log: slog.New(slog.NewTextHandler(&text, nil))}
+	teller.observe([]admin.HangPage{{Job: "sync", Seconds: 9}})
+	teller.observe([]admin.HangPage{{Job: "sync", Seconds: 1}})
+	teller.observe(nil)
 	require.Equal(t, 2, strings.Count(text.String(), "a job hangs"), "%s", &text)
 	require.Equal(t, 2, strings.Count(text.String(), "has ended"), "%s", &text)
 }
@@ -90,7 +91,7 @@ func TestHanging_ADiskThatDoesNotAnswerIsSeen(t *testing.T) {
 	tr := newTrio(t, 3, func(i int, c *Config) {
 		d, err := osdisk.New(c.Home)
 		require.NoError(t, err)
-		c.AdminListener = localListener(t, "127.0.0.1:0")
+		c.AdminListener = nettest.Listen(t, "127.0.0.1:0")
 		c.Disk = stalling{d, &gates[i]}
 	})
 	m := tr.master()
@@ -98,17 +99,17 @@ func TestHanging_ADiskThatDoesNotAnswerIsSeen(t *testing.T) {
 	s := tr.servers[m]
 	gates[m].Lock()
 	tr.write(1, 2)
-	eventually(t, "an alarm", func() bool {
-		_, body := ask(t, s, "/metrics")
+	nettest.Eventually(t, "an alarm", func() bool {
+		_, body := nettest.HTTPGet(t, s.AdminAddr(), "/metrics")
 		return strings.Contains(body, `arakoon_alarms{name="hanging"} 1`)
 	})
-	require.Equal(t, "sync", s.StatusPage(false).Hanging[0].Job)
-	require.GreaterOrEqual(t, s.StatusPage(false).Longest, 1.0)
-	eventually(t, "not ready", func() bool {
-		_, body := ask(t, s, "/readyz")
+	require.Equal(t, "sync", s.admin.StatusPage(false).Hanging[0].Job)
+	require.GreaterOrEqual(t, s.admin.StatusPage(false).Longest, 1.0)
+	nettest.Eventually(t, "not ready", func() bool {
+		_, body := nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
 		return strings.Contains(body, "disk failed: a sync of the log")
 	})
 	gates[m].Unlock()
-	eventually(t, "ready", func() bool { code, _ := ask(t, s, "/readyz"); return code == 200 })
-	require.Empty(t, s.StatusPage(false).Hanging)
+	nettest.Eventually(t, "ready", func() bool { code, _ := nettest.HTTPGet(t, s.AdminAddr(), "/readyz"); return code == 200 })
+	require.Empty(t, s.admin.StatusPage(false).Hanging)
 }

@@ -2,7 +2,6 @@ package realnet
 
 import (
 	"bytes"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -16,23 +15,13 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// ask asks the admin listener, on a connection of its own.
-func ask(t *testing.T, s *Server, path string) (code int, body string) {
-	t.Helper()
-	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	resp, err := c.Get("http://" + s.AdminAddr().String() + path)
-	require.NoError(t, err)
-	text, err := io.ReadAll(resp.Body)
-	require.NoError(t, err)
-	require.NoError(t, resp.Body.Close())
-	return resp.StatusCode, string(text)
-}
-
 func withAdmin(t *testing.T) func(i int, c *Config) {
-	return func(_ int, c *Config) { c.AdminListener = localListener(t, "127.0.0.1:0") }
+	return func(_ int, c *Config) { c.AdminListener = nettest.Listen(t, "127.0.0.1:0") }
 }
 
 // A node without a master is alive, and ready for local reads only.
@@ -40,12 +29,12 @@ func TestHealth_TellsWhatANodeCanDo(t *testing.T) {
 	tr := newTrio(t, 3, withAdmin(t))
 	tr.master()
 	s := tr.servers[0]
-	eventually(t, "a master known to n0", func() bool { code, _ := ask(t, s, "/readyz"); return code == http.StatusOK })
-	code, body := ask(t, s, "/readyz?verbose")
+	nettest.Eventually(t, "a master known to n0", func() bool { code, _ := nettest.HTTPGet(t, s.AdminAddr(), "/readyz"); return code == http.StatusOK })
+	code, body := nettest.HTTPGet(t, s.AdminAddr(), "/readyz?verbose")
 	require.Equal(t, http.StatusOK, code)
 	require.Equal(t, "[+]local_store ok\n[+]digest ok\n[+]version ok\n[+]lag ok\n[+]vote ok\n[+]linearizable_read ok\n[+]clients ok\n[+]disk ok\nok\n", body)
 
-	code, body = ask(t, s, "/")
+	code, body = nettest.HTTPGet(t, s.AdminAddr(), "/")
 	require.Equal(t, http.StatusOK, code)
 	for _, part := range []string{"<title>n0 ", "linearizable read <span class=\"good\">ok</span>", "connected to", "</html>"} {
 		require.Contains(t, body, part)
@@ -53,12 +42,15 @@ func TestHealth_TellsWhatANodeCanDo(t *testing.T) {
 
 	tr.stop(1)
 	tr.stop(2)
-	eventually(t, "no master", func() bool { code, _ := ask(t, s, "/readyz"); return code == http.StatusServiceUnavailable })
-	_, body = ask(t, s, "/readyz")
+	nettest.Eventually(t, "no master", func() bool {
+		code, _ := nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
+		return code == http.StatusServiceUnavailable
+	})
+	_, body = nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
 	require.Equal(t, "[-]linearizable_read failed: there is no master\nnot ready\n", body)
 	for path, want := range map[string]int{"/livez": 200, "/readyz?level=local": 200, "/readyz?exclude=linearizable_read": 200,
 		"/readyz?level=global": 400, "/readyz?exclude=luck": 400, "/readyz?exclude=lag": 503, "/nowhere": 404} {
-		code, body := ask(t, s, path)
+		code, body := nettest.HTTPGet(t, s.AdminAddr(), path)
 		require.Equal(t, want, code, "%s: %s", path, body)
 	}
 }
@@ -66,21 +58,24 @@ func TestHealth_TellsWhatANodeCanDo(t *testing.T) {
 // A node that has no place for clients is not well, however well its state is.
 func TestHealth_ANodeThatRefusesClientsIsNotReady(t *testing.T) {
 	tr := newTrio(t, 1, func(_ int, c *Config) {
-		c.AdminListener = localListener(t, "127.0.0.1:0")
+		c.AdminListener = nettest.Listen(t, "127.0.0.1:0")
 		c.Limits.Connections = 2
 	})
 	tr.write(0, 1)
 	s := tr.servers[0]
 	var code int
-	eventually(t, "it has caught up", func() bool { code, _ = ask(t, s, "/readyz"); return code == http.StatusOK })
+	nettest.Eventually(t, "it has caught up", func() bool { code, _ = nettest.HTTPGet(t, s.AdminAddr(), "/readyz"); return code == http.StatusOK })
 	for range 2 {
-		p := &place{}
-		require.True(t, s.service.places.enter(p, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}, func() {}))
-		p.work()
+		p := &guard.Slot{}
+		require.True(t, s.service.Slots().Acquire(p, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}, func() {}))
+		p.SetBusy()
 	}
-	connect(t, s.ClientAddrs()[0])
-	eventually(t, "the refusal shows", func() bool { code, _ = ask(t, s, "/readyz?level=local"); return code == http.StatusServiceUnavailable })
-	_, body := ask(t, s, "/readyz")
+	nettest.Connect(t, s.ClientAddrs()[0])
+	nettest.Eventually(t, "the refusal shows", func() bool {
+		code, _ = nettest.HTTPGet(t, s.AdminAddr(), "/readyz?level=local")
+		return code == http.StatusServiceUnavailable
+	})
+	_, body := nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
 	require.Equal(t, "[-]clients failed: clients are refused: 2 connections have requests under way, 2 of them from 127.0.0.1\nnot ready\n", body)
 }
 
@@ -93,7 +88,7 @@ func TestHealth_ADamagedStoreIsNotReady(t *testing.T) {
 	file, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(path, bytes.ReplaceAll(file, []byte("value"), []byte("other")), 0o600))
-	tr.configs[0].AdminListener = localListener(t, "127.0.0.1:0")
+	tr.configs[0].AdminListener = nettest.Listen(t, "127.0.0.1:0")
 	tr.start(0)
 	tr.master()
 	s := tr.servers[0]
@@ -102,7 +97,10 @@ func TestHealth_ADamagedStoreIsNotReady(t *testing.T) {
 	defer e.Close()
 	_, _, _, err = e.Read(nil, true, 1<<20)
 	require.ErrorIs(t, err, tree.ErrDamaged)
-	eventually(t, "a word about it", func() bool { _, body := ask(t, s, "/readyz"); return strings.Contains(body, "the store is damaged") })
+	nettest.Eventually(t, "a word about it", func() bool {
+		_, body := nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
+		return strings.Contains(body, "the store is damaged")
+	})
 }
 
 // A learner hears of no master, ever: a rolling restart must not wait for it.
@@ -114,11 +112,11 @@ func TestHealth_ALearnerIsReadyWithoutAMaster(t *testing.T) {
 		c.Nodes[1].Learner = true
 	})
 	tr.master()
-	eventually(t, "the learner to be ready", func() bool {
-		code, body := ask(t, tr.servers[1], "/readyz?verbose")
+	nettest.Eventually(t, "the learner to be ready", func() bool {
+		code, body := nettest.HTTPGet(t, tr.servers[1].AdminAddr(), "/readyz?verbose")
 		return code == http.StatusOK && strings.Contains(body, "[+]linearizable_read ok")
 	})
-	st := tr.servers[1].status()
+	st := tr.servers[1].Status()
 	require.Equal(t, core.RoleLearner, st.Role)
 	require.Empty(t, st.Waiting, "it is what it was meant to be")
 }
@@ -128,11 +126,11 @@ func TestMetrics_CountWhatHappened(t *testing.T) {
 	tr.master()
 	tr.write(0, 3)
 	s := tr.servers[0]
-	p := connect(t, s.ClientAddrs()[0])
-	p.say(get("nope"), get("key000000"))
-	p.hear(wire.OpGet)
-	p.hear(wire.OpGet)
-	code, body := ask(t, s, "/metrics")
+	p := nettest.Connect(t, s.ClientAddrs()[0])
+	p.Send(nettest.Get("nope"), nettest.Get("key000000"))
+	p.Receive(wire.OpGet)
+	p.Receive(wire.OpGet)
+	code, body := nettest.HTTPGet(t, s.AdminAddr(), "/metrics")
 	require.Equal(t, http.StatusOK, code, body)
 	for _, line := range []string{"arakoon_is_master 1", "arakoon_has_master 1", `arakoon_requests_total{code="ok",op="SET"} 3`,
 		`arakoon_requests_total{code="not_found",op="GET"} 1`, `arakoon_request_duration_seconds_bucket{op="SET",le="+Inf"} 3`,
@@ -158,15 +156,35 @@ func TestReadOnly_RefusesUpdatesAndAnswersEveryRead(t *testing.T) {
 	}
 	tr.converged(1)
 	for i, s := range tr.servers {
-		p := connect(t, s.ClientAddrs()[0])
-		p.say(get("key000000"), wire.AppendQuery(nil, wire.Consistency{Strictness: wire.AtLeast, Stamp: 1 << 40}, command.Get{Key: "key000000"}),
-			wire.AppendCommand(nil, wire.OpWhoMaster), set("k", "v"))
-		require.Nil(t, p.hear(wire.OpGet).Err)
-		require.Nil(t, p.hear(wire.OpGet).Err)
-		require.Equal(t, tr.nodes[i].Name, string(p.hear(wire.OpWhoMaster).Option.Bytes))
-		refused := p.hear(wire.OpSet).Err
+		p := nettest.Connect(t, s.ClientAddrs()[0])
+		p.Send(nettest.Get("key000000"), wire.AppendQuery(nil, wire.Consistency{Strictness: wire.AtLeast, Stamp: 1 << 40}, command.Get{Key: "key000000"}),
+			wire.AppendCommand(nil, wire.OpWhoMaster), nettest.Set("k", "v"))
+		require.Nil(t, p.Receive(wire.OpGet).Err)
+		require.Nil(t, p.Receive(wire.OpGet).Err)
+		require.Equal(t, tr.nodes[i].Name, string(p.Receive(wire.OpWhoMaster).Option.Bytes))
+		refused := p.Receive(wire.OpSet).Err
 		require.NotNil(t, refused)
 		require.Equal(t, command.Error{Code: command.CodeReadOnly, Message: tr.nodes[i].Name}, *refused)
-		require.Empty(t, p.end(), "the answer closes the connection")
+		require.Empty(t, p.ReadToEnd(), "the answer closes the connection")
 	}
+}
+
+// What alerts rest on that people have already: descriptors, memory, full disks, slow links.
+func TestMetrics_HaveWhatEveryExporterHas(t *testing.T) {
+	tr := newTrio(t, 2, withAdmin(t))
+	tr.write(0, 1)
+	var missing []string
+	nettest.Eventually(t, "all of them", func() bool { // a link needs a moment, and so does the first look at the disk
+		_, body := nettest.HTTPGet(t, tr.servers[0].AdminAddr(), "/metrics")
+		missing = nil
+		for _, name := range []string{"process_open_fds", "process_max_fds", "process_resident_memory_bytes", "process_cpu_seconds_total",
+			"process_start_time_seconds", "go_goroutines", "go_memstats_heap_inuse_bytes", "go_gc_duration_seconds_count",
+			"arakoon_disk_free_bytes", "arakoon_disk_size_bytes", `arakoon_peer_round_trip_seconds{peer="n1"}`} {
+			if !strings.Contains(body, "\n"+name+" ") {
+				missing = append(missing, name)
+			}
+		}
+		return len(missing) == 0
+	})
+	require.Empty(t, missing)
 }

@@ -31,8 +31,8 @@ func (s *Server) listen() (*listeners, error) {
 		addrs []string
 		to    *[]net.Listener
 	}{
-		{"client", s.cfg.ClientListener, n.listenAddresses(n.ClientPort), &ls.client},
-		{"messaging", s.cfg.PeerListener, n.listenAddresses(n.PeerPort), &ls.peer},
+		{"client", s.cfg.ClientListener, n.ListenAddresses(n.ClientPort), &ls.client},
+		{"messaging", s.cfg.PeerListener, n.ListenAddresses(n.MessagingPort), &ls.peer},
 		{"admin", s.cfg.AdminListener, admin, &ls.admin},
 	} {
 		if port.given != nil {

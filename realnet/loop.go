@@ -9,6 +9,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
 // statusEvery is how old a published status may get while the loop is busy.
@@ -19,52 +22,52 @@ const idleTurn = 5 * time.Second
 
 // loop is the goroutine that owns the Replica.
 type loop struct {
-	r       *replica.Replica
-	mail    *mailbox
-	workers *workers
-	raise   func(version byte, since core.Instance) // what the cluster speaks
-	learn   func(directory)
-	send    func([]core.Envelope)
-	answer  func([]replica.Answer)
-	now     func() core.Instant
-	log     *slog.Logger
+	r            *replica.Replica
+	mail         *mailbox
+	workers      *workers
+	setVersion   func(version byte, since core.Instance) // what the cluster speaks
+	setDirectory func(peer.Directory)
+	send         func([]core.Envelope)
+	answer       func([]replica.Answer)
+	now          func() core.Instant
+	log          *slog.Logger
 
-	timer *time.Timer
-	armed core.Instant // when the timer fires; Never: it has fired
+	timer   *time.Timer
+	timerAt core.Instant // when the timer fires; Never: it has fired
 
-	known directory // what learn was told last
+	directory peer.Directory // the last one given to setDirectory
 
-	leads core.Instant // since when the Replica leads; Never: it didn't at the end of the last turn
+	leadingSince core.Instant // since when the Replica leads; Never: it didn't at the end of the last turn
 
 	published atomic.Pointer[replica.Status]
 	statusAt  core.Instant
-	pace      pace
-	behind    atomic.Bool  // what pace last said
-	turns     atomic.Int64 // when the loop turned last, for /livez
+	lag       lagTracker
+	behind    atomic.Bool  // a copy of lag.behind for other goroutines
+	lastTurn  atomic.Int64 // when the loop turned last, for /livez
 
-	store   *kvstore.Store // nil: its figures are not told
-	out     [replica.JobKinds]int
-	meter   jobMeter
-	figures atomic.Pointer[figures]
-	lookAt  core.Instant // when to look at the store again
+	store    *kvstore.Store        // nil: it is not sampled
+	running  [replica.JobKinds]int // jobs that the workers have not yet returned
+	meter    jobMeter
+	sample   atomic.Pointer[storeSample]
+	sampleAt core.Instant // when the next sample is due
 }
 
-// figures is what the loop tells of the store and of background work.
-type figures struct {
+// storeSample is the published statistics of the store and of background work.
+type storeSample struct {
 	Store kvstore.Stats
-	Jobs  []JobPage
+	Jobs  []admin.JobPage
 }
 
-// lookEvery is how often the store is looked at.
-const lookEvery = 100 * time.Millisecond
+// sampleEvery is how often the store is sampled.
+const sampleEvery = 100 * time.Millisecond
 
 // newLoop prepares a loop; publish makes a status available from the start.
 func newLoop(r *replica.Replica, mail *mailbox, w *workers, now func() core.Instant, log *slog.Logger) *loop {
-	l := &loop{raise: func(byte, core.Instance) {}, learn: func(directory) {}, known: directory{seats: r.Peers()},
-		r: r, mail: mail, workers: w, now: now, log: log, armed: core.Never, leads: core.Never}
+	l := &loop{setVersion: func(byte, core.Instance) {}, setDirectory: func(peer.Directory) {}, directory: peer.Directory{Seats: r.Peers()},
+		r: r, mail: mail, workers: w, now: now, log: log, timerAt: core.Never, leadingSince: core.Never}
 	l.timer = time.NewTimer(time.Hour)
 	l.timer.Stop()
-	l.figures.Store(&figures{})
+	l.sample.Store(&storeSample{})
 	l.publish(now())
 	return l
 }
@@ -77,20 +80,20 @@ func (l *loop) run() error {
 	defer l.timer.Stop()
 	var in inputs
 	for {
-		l.mail.take(&in)
+		l.mail.drain(&in)
 		if in.stop {
-			l.finish(&in, core.Instant(l.turns.Load()))
+			l.finishJobs(&in, core.Instant(l.lastTurn.Load()))
 			return nil
 		}
 		now := l.now()
-		l.turns.Store(int64(now))
-		l.hand(&in, now)
+		l.lastTurn.Store(int64(now))
+		l.feed(&in, now)
 		in.reset()
-		l.look(now)
+		l.sampleStore(now)
 		out := l.r.Flush(now)
-		l.leads = l.leadsSince(now)
+		l.leadingSince = l.leadsSince(now)
 		if out.Fatal != nil {
-			l.start(out.Jobs) // to have them back: what they do is harmless
+			l.startJobs(out.Jobs) // to have them back: what they do is harmless
 			return out.Fatal
 		}
 		l.carryOut(out)
@@ -104,78 +107,80 @@ func (l *loop) leadsSince(now core.Instant) core.Instant {
 	if !l.r.Leads() {
 		return core.Never
 	}
-	return min(l.leads, now)
+	return min(l.leadingSince, now)
 }
 
-// hand gives the inputs to the Replica: what is durable or applied first, so that
-// it counts for what the peers say; the clients last, so that they form one batch.
-func (l *loop) hand(in *inputs, now core.Instant) {
-	l.finish(in, now)
-	for i := range in.peers {
-		if l.known.seats[in.peers[i].From].Name == in.senders[i] { // else the seat went to another node meanwhile
-			l.r.Deliver(now, in.peers[i])
+// feed gives the inputs to the Replica. Finished jobs come first, so that messages meet the newest
+// durable and applied state. Clients' calls come last, so that they form one batch.
+func (l *loop) feed(in *inputs, now core.Instant) {
+	l.finishJobs(in, now)
+	for i := range in.messages {
+		if l.directory.Seats[in.messages[i].From].Name == in.senders[i] { // else the seat went to another node meanwhile
+			l.r.Deliver(now, in.messages[i])
 		}
 	}
-	for _, f := range in.admin {
+	for _, f := range in.tasks {
 		f(l.r, now)
 	}
 	for _, c := range in.calls {
-		switch {
-		case c.void(): // its connection closes with the answer before it
-		case c.update == nil && c.dirty:
-			l.r.ReadLocal(c)
-		case c.update == nil:
-			l.r.Read(c)
-		default:
-			l.r.Submit(replica.Request{Update: c.update, Err: c.refusal, Tag: c})
-		}
+		c.HandTo(l.r)
 	}
 }
 
-// finish gives the Replica the results of jobs.
-func (l *loop) finish(in *inputs, now core.Instant) {
+// finishJobs gives the Replica the results of jobs.
+func (l *loop) finishJobs(in *inputs, now core.Instant) {
 	for _, j := range in.finished {
-		l.out[j.Kind]--
+		l.running[j.Kind]--
 		l.r.Finish(now, j)
 	}
 }
 
-// start lets the workers run jobs.
-func (l *loop) start(jobs []*replica.Job) {
+// startJobs lets the workers run jobs.
+func (l *loop) startJobs(jobs []*replica.Job) {
 	for _, j := range jobs {
-		l.out[j.Kind]++
+		l.running[j.Kind]++
 		l.workers.run(j)
 	}
 }
 
 // carryOut does what an Output asks, in its order.
 func (l *loop) carryOut(out *replica.Output) {
-	l.raise(out.Version, out.Since)
+	l.setVersion(out.Version, out.Since)
 	if out.Peers != nil {
-		l.takePeers(out.Peers)
+		l.setPeers(out.Peers)
 	}
 	if len(out.Send) > 0 {
 		l.send(out.Send)
 	}
-	l.start(out.Jobs)
+	l.startJobs(out.Jobs)
 	if len(out.Answers) > 0 {
 		l.answer(out.Answers)
 	}
 }
 
-// takePeers passes the table of seats on.
-func (l *loop) takePeers(seats []core.Peer) {
-	l.known.seats = slices.Clone(seats)
-	l.learn(l.known)
+// deliverAnswers routes answers by their tags: an order has a callback, a client's request a Call.
+func deliverAnswers(answers []replica.Answer) {
+	for i := range answers {
+		if callback, ok := answers[i].Tag.(func(replica.Answer)); ok {
+			callback(answers[i])
+		}
+	}
+	service.DeliverAnswers(answers)
+}
+
+// setPeers gives the transport a new table of seats.
+func (l *loop) setPeers(seats []core.Peer) {
+	l.directory.Seats = slices.Clone(seats)
+	l.setDirectory(l.directory)
 }
 
 // meet asks the Replica to give a name a seat, from any goroutine. The channel is closed when the
 // transport has the outcome.
 func (l *loop) meet(name string) <-chan struct{} {
 	done := make(chan struct{})
-	err := l.mail.putAdmin(func(r *replica.Replica, now core.Instant) {
+	err := l.mail.putTask(func(r *replica.Replica, now core.Instant) {
 		if r.Meet(now, name) != core.NoSeat {
-			l.takePeers(r.Peers())
+			l.setPeers(r.Peers())
 		}
 		close(done)
 	})
@@ -185,12 +190,12 @@ func (l *loop) meet(name string) <-chan struct{} {
 	return done
 }
 
-// takeBack gives the Replica the last results, once the loop has ended and no job
-// runs any more. Whatever it makes of them is left undone.
-func (l *loop) takeBack() {
+// finishLastJobs returns the last jobs to the Replica, after the loop and the workers have ended. No
+// Flush follows, so nothing more is sent or written.
+func (l *loop) finishLastJobs() {
 	var in inputs
-	l.mail.take(&in)
-	l.finish(&in, core.Instant(l.turns.Load()))
+	l.mail.drain(&in)
+	l.finishJobs(&in, core.Instant(l.lastTurn.Load()))
 }
 
 // publishDue publishes a status at most every statusEvery, and returns when the
@@ -206,65 +211,38 @@ func (l *loop) publishDue(now, wake core.Instant) core.Instant {
 
 func (l *loop) publish(now core.Instant) {
 	st := l.r.Status(now)
-	if st.Cluster != l.known.cluster || !slices.Equal(st.Members.Retired, l.known.retired) {
-		l.known.cluster, l.known.retired = st.Cluster, st.Members.Retired
-		l.learn(l.known)
+	if st.Cluster != l.directory.Cluster || !slices.Equal(st.Members.Retired, l.directory.Retired) {
+		l.directory.Cluster, l.directory.Retired = st.Cluster, st.Members.Retired
+		l.setDirectory(l.directory)
 	}
-	l.pace.look(now, &st)
-	l.behind.Store(l.pace.behind)
-	l.tell(l.published.Swap(&st), &st)
+	l.lag.observe(now, &st)
+	l.behind.Store(l.lag.behind)
+	admin.LogChanges(l.log, l.published.Swap(&st), &st)
 	l.statusAt = now
 }
 
-// look takes the store's figures while nothing runs on it: between the results of
-// jobs and the jobs that follow.
-func (l *loop) look(now core.Instant) {
-	if l.store == nil || now < l.lookAt || l.out[replica.JobApply] > 0 {
+// sampleStore publishes the store's statistics. It must not race with a job that changes them, so it
+// runs before Flush starts new jobs, and not while an apply job runs.
+func (l *loop) sampleStore(now core.Instant) {
+	if l.store == nil || now < l.sampleAt || l.running[replica.JobApply] > 0 {
 		return
 	}
-	l.lookAt = now.Add(lookEvery)
-	f := &figures{Store: l.store.Stats()}
+	l.sampleAt = now.Add(sampleEvery)
+	f := &storeSample{Store: l.store.Stats()}
 	f.Store.Points = slices.Clone(f.Store.Points) // the store goes on with its own
 	jobs := jobsOf(l.published.Load())
-	if l.out[replica.JobCheckpoint] == 0 {
+	if l.running[replica.JobCheckpoint] == 0 {
 		if what, done, total := l.store.Progress(); what != "" {
-			jobs = append(jobs, work{what, done, total})
+			jobs = append(jobs, jobProgress{what, done, total})
 		}
 		f.Jobs = l.meter.read(time.Now(), jobs)
 	} else {
-		f.Jobs = l.figures.Load().Jobs
+		f.Jobs = l.sample.Load().Jobs
 	}
-	if f.Store.FailedReads > 0 && l.figures.Load().Store.FailedReads == 0 {
+	if f.Store.FailedReads > 0 && l.sample.Load().Store.FailedReads == 0 {
 		l.log.Error("the store is damaged: reads of what stands there fail; move the store's file away and start the node again", "node", l.published.Load().Name)
 	}
-	l.figures.Store(f)
-}
-
-// tell logs what an operator wants to know of a change.
-func (l *loop) tell(was, is *replica.Status) {
-	if was == nil {
-		was = &replica.Status{}
-	}
-	if was.Waiting != is.Waiting && is.Waiting != "" {
-		l.log.Info("waiting", "node", is.Name, "reason", is.Waiting)
-	}
-	tellVotes(l.log, was, is)
-	tellMembers(l.log, was, is)
-	switch {
-	case is.DiskLow && !was.DiskLow:
-		l.log.Warn("the disk is nearly full (df shows it, or df -i): updates that need room are refused", "node", is.Name, "free_mib", is.DiskFree>>20)
-	case was.DiskLow && !is.DiskLow:
-		l.log.Warn("there is room on the disk again: updates are accepted", "node", is.Name, "free_mib", is.DiskFree>>20)
-	}
-	switch {
-	case is.Serving && !was.Serving:
-		l.log.Info("this node is master and serves", "node", is.Name, "ballot", is.Ballot.String(), "commit", is.Commit)
-	case resumes(is): // its clients notice nothing
-	case (was.Serving || resumes(was)) && !is.Serving:
-		l.log.Warn("this node no longer serves as master", "node", is.Name, "role", is.Role.String(), "commit", is.Commit)
-	case is.Master != was.Master && is.Master != is.Name:
-		l.log.Info("master changed", "node", is.Name, "master", is.Master, "commit", is.Commit)
-	}
+	l.sample.Store(f)
 }
 
 // wait sleeps until there is input, or until wake. A timer that is already set
@@ -274,13 +252,13 @@ func (l *loop) wait(now, wake core.Instant) {
 		return
 	}
 	wake = min(wake, now.Add(idleTurn))
-	if l.armed == core.Never || wake < l.armed {
+	if l.timerAt == core.Never || wake < l.timerAt {
 		l.timer.Reset(max(wake.Sub(now), 0))
-		l.armed = wake
+		l.timerAt = wake
 	}
 	select {
 	case <-l.mail.wake:
 	case <-l.timer.C:
-		l.armed = core.Never
+		l.timerAt = core.Never
 	}
 }

@@ -12,12 +12,14 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/realnet/machine"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
 // loneLoop is a loop around a one-node Replica on a memory disk, not yet running.
 func loneLoop(t *testing.T, now func() core.Instant) *loop {
 	t.Helper()
-	cfg := Config{ClusterID: "c", Name: "n0", Home: "unused", Nodes: []Node{{Name: "n0", IPs: []string{"::1"}}}}
+	cfg := Config{ClusterID: "c", Name: "n0", Home: "unused", Nodes: []peer.Node{{Name: "n0", IPs: []string{"::1"}}}}
 	require.NoError(t, cfg.prepare())
 	r, err := replica.Open(replica.Config{Core: cfg.coreConfig(1), Dir: ".", Rand: random},
 		simdisk.NewMem(0), kvstore.New(kvstore.Options{}), now())
@@ -44,14 +46,14 @@ func TestLoop_ReadsTheClockAfterTheDrain(t *testing.T) {
 		if l != nil {
 			turns++
 			l.mail.mu.Lock()
-			waiting += len(l.mail.in.admin)
+			waiting += len(l.mail.in.tasks)
 			l.mail.mu.Unlock()
 		}
 		return machine.BootClock()
 	})
 	var sampled core.Instant
 	put := machine.BootClock()
-	require.NoError(t, l.mail.putAdmin(func(_ *replica.Replica, now core.Instant) {
+	require.NoError(t, l.mail.putTask(func(_ *replica.Replica, now core.Instant) {
 		sampled = now
 		l.mail.stop()
 	}))
@@ -66,7 +68,7 @@ func TestLoop_TurnsByItselfAndPublishes(t *testing.T) {
 	require.False(t, l.published.Load().Serving)
 	done := make(chan error)
 	go func() { done <- l.run() }()
-	eventually(t, "a node alone becomes master without any input", func() bool { return l.published.Load().Serving })
+	nettest.Eventually(t, "a node alone becomes master without any input", func() bool { return l.published.Load().Serving })
 	l.mail.stop()
 	require.NoError(t, <-done)
 }

@@ -1,33 +1,31 @@
 package realnet
 
 import (
-	"errors"
 	"sync"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/service"
 )
-
-// errStopped is given to whoever comes after the server has stopped.
-var errStopped = errors.New("the server has stopped")
 
 // inputs is what one drain of the mailbox takes out.
 type inputs struct {
 	finished []*replica.Job
-	peers    []core.Envelope
-	senders  []string // of peers, by name
-	admin    []func(*replica.Replica, core.Instant)
-	calls    []*call
+	messages []core.Envelope
+	senders  []string                               // senders[i] is the name of the node that sent messages[i]
+	tasks    []func(*replica.Replica, core.Instant) // to run on the loop's goroutine
+	calls    []*service.Call
 	stop     bool
 }
 
 // reset empties the slices for reuse and forgets what they pointed at.
 func (in *inputs) reset() {
 	clear(in.finished)
-	clear(in.peers)
-	clear(in.admin)
+	clear(in.messages)
+	clear(in.tasks)
 	clear(in.calls)
-	*in = inputs{finished: in.finished[:0], peers: in.peers[:0], senders: in.senders[:0], admin: in.admin[:0], calls: in.calls[:0]}
+	*in = inputs{finished: in.finished[:0], messages: in.messages[:0], senders: in.senders[:0], tasks: in.tasks[:0], calls: in.calls[:0]}
 }
 
 // mailbox is where inputs wait for the loop: two sets of slices that change
@@ -40,16 +38,16 @@ type mailbox struct {
 	in        inputs
 	callBytes int
 	peerBytes int
-	room      *sync.Cond // peers' readers wait here while peerBytes is at its bound
+	drained   *sync.Cond // peers' readers wait here while peerBytes is at its bound
 	closed    bool
 	signalled bool
 
 	wake chan struct{} // capacity 1: "something is in"
 }
 
-func newMailbox(l Limits) *mailbox {
+func newMailbox(l guard.Limits) *mailbox {
 	m := &mailbox{maxCalls: l.MailboxCalls, maxBytes: l.MailboxBytes, wake: make(chan struct{}, 1)}
-	m.room = sync.NewCond(&m.mu)
+	m.drained = sync.NewCond(&m.mu)
 	return m
 }
 
@@ -62,16 +60,16 @@ func (m *mailbox) signal() {
 	}
 }
 
-// putCalls takes all of a connection's calls or none of them.
-func (m *mailbox) putCalls(calls []*call) error {
+// putCalls queues all of a connection's calls, or none.
+func (m *mailbox) putCalls(calls []*service.Call) error {
 	size := 0
 	for _, c := range calls {
-		size += len(c.update)
+		size += len(c.Update)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
-		return errStopped
+		return service.ErrStopped
 	}
 	if len(m.in.calls)+len(calls) > m.maxCalls || m.callBytes+size > m.maxBytes {
 		return replica.ErrBusy
@@ -82,18 +80,18 @@ func (m *mailbox) putCalls(calls []*call) error {
 	return nil
 }
 
-// putPeers takes messages of size bytes from a peer, and waits while too many
-// are there. False: the mailbox is closed.
-func (m *mailbox) putPeers(from string, envs []core.Envelope, size int) bool {
+// putMessages queues a peer's messages of size bytes, and blocks while the mailbox is full. It returns
+// false if the mailbox is closed.
+func (m *mailbox) putMessages(from string, envs []core.Envelope, size int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for m.peerBytes > 0 && m.peerBytes+size > m.maxBytes && !m.closed {
-		m.room.Wait()
+		m.drained.Wait()
 	}
 	if m.closed {
 		return false
 	}
-	m.in.peers = append(m.in.peers, envs...)
+	m.in.messages = append(m.in.messages, envs...)
 	for range envs {
 		m.in.senders = append(m.in.senders, from)
 	}
@@ -102,8 +100,8 @@ func (m *mailbox) putPeers(from string, envs []core.Envelope, size int) bool {
 	return true
 }
 
-// putFinished takes a job that has run, also after the end: the Replica wants all
-// of them back. It has no bound: the Replica knows how many jobs it gave out.
+// putFinished queues a finished job, even after stop, because the Replica must get every job back. It
+// needs no bound: the Replica limits its jobs.
 func (m *mailbox) putFinished(j *replica.Job) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -111,17 +109,17 @@ func (m *mailbox) putFinished(j *replica.Job) {
 	m.signal()
 }
 
-// putAdmin takes something to do on the loop's goroutine.
-func (m *mailbox) putAdmin(f func(*replica.Replica, core.Instant)) error {
+// putTask queues a function to run on the loop's goroutine.
+func (m *mailbox) putTask(f func(*replica.Replica, core.Instant)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
-		return errStopped
+		return service.ErrStopped
 	}
-	if len(m.in.admin) >= m.maxCalls {
+	if len(m.in.tasks) >= m.maxCalls {
 		return replica.ErrBusy
 	}
-	m.in.admin = append(m.in.admin, f)
+	m.in.tasks = append(m.in.tasks, f)
 	m.signal()
 	return nil
 }
@@ -133,11 +131,11 @@ func (m *mailbox) stop() {
 	m.closed = true
 	m.in.stop = true
 	m.signal()
-	m.room.Broadcast()
+	m.drained.Broadcast()
 }
 
-// take swaps what is there into in, which must be empty.
-func (m *mailbox) take(in *inputs) {
+// drain swaps what is there into in, which must be empty.
+func (m *mailbox) drain(in *inputs) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	stop := m.in.stop
@@ -151,5 +149,5 @@ func (m *mailbox) take(in *inputs) {
 		default: // the loop took it when it woke up
 		}
 	}
-	m.room.Broadcast()
+	m.drained.Broadcast()
 }

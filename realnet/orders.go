@@ -1,21 +1,23 @@
 package realnet
 
 import (
+	"context"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
 // What operators may order. Each calls done once, on the loop's goroutine, which
 // must not block: nil for done, else why not.
 
-// order hands something to the Replica, whose answer ends it.
+// order runs give on the loop's goroutine, and calls done when the Replica answers the tag.
 func (s *Server) order(done func(error), give func(r *replica.Replica, now core.Instant, tag any)) {
 	s.orderSteps(nil, done, give)
 }
 
-// orderSteps is order for what tells its progress.
+// orderSteps is order with a callback for progress.
 func (s *Server) orderSteps(step func(replica.Progress), done func(error), give func(r *replica.Replica, now core.Instant, tag any)) {
 	tag := func(a replica.Answer) {
 		switch {
@@ -25,32 +27,32 @@ func (s *Server) orderSteps(step func(replica.Progress), done func(error), give 
 			step(*a.Progress)
 		}
 	}
-	if err := s.mail.putAdmin(func(r *replica.Replica, now core.Instant) { give(r, now, tag) }); err != nil {
+	if err := s.mail.putTask(func(r *replica.Replica, now core.Instant) { give(r, now, tag) }); err != nil {
 		done(err)
 	}
 }
 
-// handOver lets this master hand over to a node; "": to the one that fits best.
-func (s *Server) handOver(to string, done func(error)) {
+// HandOver lets this master hand over to a node; "": to the one that fits best.
+func (s *Server) HandOver(to string, done func(error)) {
 	s.order(done, func(r *replica.Replica, now core.Instant, tag any) {
-		if !s.postpone(now, func() { s.handOver(to, done) }) {
+		if !s.postpone(now, func() { s.HandOver(to, done) }) {
 			r.HandOver(now, to, tag)
 		}
 	})
 }
 
-// dropMaster does that too, or lets this master step down if nobody takes over.
-func (s *Server) dropMaster(done func(error)) {
+// DropMaster makes this master hand over, or step down if no node takes over.
+func (s *Server) DropMaster(done func(error)) {
 	s.order(done, func(r *replica.Replica, now core.Instant, tag any) {
-		if !s.postpone(now, func() { s.dropMaster(done) }) {
+		if !s.postpone(now, func() { s.DropMaster(done) }) {
 			r.DropMaster(now, tag)
 		}
 	})
 }
 
-// postpone has an order to leave given again when this master has led for a lease period, if
-// it hasn't yet: somebody may say so to each master, over and over, and no client would be
-// served. It is for the loop's goroutine.
+// postpone delays an order to give up mastership until this node has led for a lease period, and
+// reports whether it did. Otherwise repeated orders could depose each master before it serves a
+// client. It runs on the loop's goroutine.
 func (s *Server) postpone(now core.Instant, again func()) bool {
 	since := s.loop.leadsSince(now)
 	left := since.Add(s.cfg.LeasePeriod).Sub(now)
@@ -61,29 +63,57 @@ func (s *Server) postpone(now core.Instant, again func()) bool {
 	return true
 }
 
-// waive takes a datacentre out of the locality rule, or back in.
-func (s *Server) waive(datacentre string, waived bool, done func(error)) {
+// Waive takes a datacentre out of the locality rule, or back in.
+func (s *Server) Waive(datacentre string, waived bool, done func(error)) {
 	s.order(done, func(r *replica.Replica, now core.Instant, tag any) { r.Waive(now, datacentre, waived, tag) })
 }
 
-// changeMembers gives an order about members, or asks how far it is: a *replica.Pending says
+// ChangeMembers gives an order about members, or asks how far it is: a *replica.Pending says
 // that it is to be repeated.
-func (s *Server) changeMembers(o core.Order, done func(error)) {
+func (s *Server) ChangeMembers(o core.Order, done func(error)) {
 	s.order(done, func(r *replica.Replica, now core.Instant, tag any) { r.ChangeMembers(now, o, tag) })
 }
 
-// checkpoint writes what is applied to the store's pages.
-func (s *Server) checkpoint(done func(error)) {
+// Checkpoint writes what is applied to the store's pages.
+func (s *Server) Checkpoint(done func(error)) {
 	s.order(done, func(r *replica.Replica, _ core.Instant, tag any) { r.Checkpoint(tag) })
 }
 
-// collapse does that twice, and then removes all but keep files of the log, as far
-// as nobody needs them. The first step tells how many there are.
-func (s *Server) collapse(keep int, step func(replica.Progress), done func(error)) {
+// Collapse writes two checkpoints, and then removes all but keep files of the log, unless they are
+// still needed. The first call of step announces the number of steps.
+func (s *Server) Collapse(keep int, step func(replica.Progress), done func(error)) {
 	s.orderSteps(step, done, func(r *replica.Replica, _ core.Instant, tag any) { r.Collapse(keep, tag) })
 }
 
 // prepareStop hands over and writes what is applied.
 func (s *Server) prepareStop(done func(error)) {
 	s.order(done, func(r *replica.Replica, now core.Instant, tag any) { r.Stop(now, tag) })
+}
+
+// Await gives an order and waits for its end.
+func (s *Server) Await(ctx context.Context, give func(done func(error))) error {
+	ended := make(chan error, 1)
+	give(func(err error) { ended <- err })
+	select {
+	case err := <-ended:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-s.done:
+		return service.ErrStopped
+	}
+}
+
+// onLoop runs f on the loop's goroutine and waits for it, or until cancel is closed.
+func (s *Server) onLoop(cancel <-chan struct{}, f func()) error {
+	done := make(chan struct{})
+	if err := s.mail.putTask(func(*replica.Replica, core.Instant) { f(); close(done) }); err != nil {
+		return err
+	}
+	select {
+	case <-done:
+		return nil
+	case <-cancel:
+		return service.ErrStopped
+	}
 }

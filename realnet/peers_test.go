@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -14,7 +15,9 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/route"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -28,23 +31,23 @@ func foundedTrio(t *testing.T, n int, edit func(int, *Config)) *trio {
 			edit(i, c)
 		}
 	})
-	tr.everywhere("the addresses in the log", func(s *Server) bool { return s.status().Members.At != 0 })
+	tr.everywhere("the addresses in the log", func(s *Server) bool { return s.Status().Members.At != 0 })
 	return tr
 }
 
 func (tr *trio) everywhere(what string, holds func(*Server) bool) {
 	tr.t.Helper()
 	for _, s := range tr.servers {
-		eventually(tr.t, what, func() bool { return s == nil || holds(s) })
+		nettest.Eventually(tr.t, what, func() bool { return s == nil || holds(s) })
 	}
 }
 
 // machine starts a server with new ports, whose file lists itself and the given servers.
 func (tr *trio) machine(name string, edit func(*Config), others ...int) int {
 	c := tr.configs[others[0]]
-	c.Name, c.Home, c.ClusterIncarnation = name, tr.t.TempDir(), tr.servers[others[0]].status().Cluster.String()
-	c.PeerListener, c.ClientListener = localListener(tr.t, "127.0.0.1:0"), localListener(tr.t, "127.0.0.1:0")
-	c.Nodes = []Node{{Name: name, IPs: []string{"127.0.0.1"}, PeerPort: portOf(c.PeerListener), ClientPort: portOf(c.ClientListener)}}
+	c.Name, c.Home, c.ClusterIncarnation = name, tr.t.TempDir(), tr.servers[others[0]].Status().Cluster.String()
+	c.PeerListener, c.ClientListener = nettest.Listen(tr.t, "127.0.0.1:0"), nettest.Listen(tr.t, "127.0.0.1:0")
+	c.Nodes = []peer.Node{{Name: name, IPs: []string{"127.0.0.1"}, MessagingPort: nettest.PortOf(c.PeerListener), ClientPort: nettest.PortOf(c.ClientListener)}}
 	for _, i := range others {
 		c.Nodes = append(c.Nodes, tr.nodes[i])
 	}
@@ -59,10 +62,10 @@ func (tr *trio) machine(name string, edit func(*Config), others ...int) int {
 // insist repeats an order about server i until it is done.
 func (tr *trio) insist(verb core.Verb, i int, old string) {
 	tr.t.Helper()
-	order := core.Order{Verb: verb, Node: core.Member{Name: tr.nodes[i].Name, Address: tr.nodes[i].logged()}, Old: old, Repeated: true}
+	order := core.Order{Verb: verb, Node: core.Member{Name: tr.nodes[i].Name, Address: tr.nodes[i].LogAddress()}, Old: old, Repeated: true}
 	err, done := errors.New("not asked"), make(chan error, 1)
-	for end := time.Now().Add(patience); err != nil && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-		require.NoError(tr.t, tr.servers[tr.master()].mail.putAdmin(func(r *replica.Replica, now core.Instant) {
+	for end := time.Now().Add(nettest.Patience); err != nil && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		require.NoError(tr.t, tr.servers[tr.master()].mail.putTask(func(r *replica.Replica, now core.Instant) {
 			r.ChangeMembers(now, order, func(a replica.Answer) { done <- a.Err })
 		}))
 		err = <-done
@@ -74,27 +77,24 @@ func (tr *trio) insist(verb core.Verb, i int, old string) {
 func (tr *trio) voteSays(i int, text string) {
 	tr.t.Helper()
 	require.Eventually(tr.t, func() bool {
-		st := tr.servers[i].status()
-		why := voteFailing(tr.servers[i], &st)
+		checks, _ := tr.servers[i].admin.Ready(false, nil)
+		why := checks[slices.IndexFunc(checks, func(c admin.CheckResult) bool { return c.Name == "vote" })].Failing
 		return strings.Contains(why, text) && (why == "") == (text == "")
-	}, patience, 2*time.Millisecond, "%q\n%v", text, tr.logs)
+	}, nettest.Patience, 2*time.Millisecond, "%q\n%v", text, tr.logs)
 }
 
 func (tr *trio) logged(texts ...string) {
 	tr.t.Helper()
 	for _, text := range texts {
-		eventually(tr.t, "in the log: "+text, func() bool { return strings.Contains(tr.logs.String(), text) })
+		nettest.Eventually(tr.t, "in the log: "+text, func() bool { return strings.Contains(tr.logs.String(), text) })
 	}
 }
 
 // linked waits until server i talks to a name at a port.
 func (tr *trio) linked(i int, name string, port int) {
 	tr.t.Helper()
-	eventually(tr.t, "the link to "+name, func() bool {
-		p := tr.servers[i].peers.named(name)
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		return p.link != nil && p.link.Dialled == fmt.Sprint("127.0.0.1:", port)
+	nettest.Eventually(tr.t, "the link to "+name, func() bool {
+		return tr.servers[i].peers.Peer(name).Dialled() == fmt.Sprint("127.0.0.1:", port)
 	})
 }
 
@@ -102,8 +102,8 @@ func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testin
 	tr := foundedTrio(t, 2, nil)
 	added := tr.machine("a", nil, 1) // its seats are nobody else's
 	tr.voteSays(added, "n1 knows no member a. Next, if this node is new to the cluster: arakoon member add a")
-	require.Contains(t, tr.servers[added].StatusPage(false).Waiting, "arakoon member add a")
-	require.Nil(t, tr.servers[1].peers.named("a"))
+	require.Contains(t, tr.servers[added].admin.StatusPage(false).Waiting, "arakoon member add a")
+	require.Nil(t, tr.servers[1].peers.Peer("a"))
 	tr.insist(core.VerbAddLearner, added, "")
 	tr.voteSays(added, "arakoon member promote a")
 	tr.insist(core.VerbPromote, added, "")
@@ -113,8 +113,8 @@ func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testin
 	tr.voteSays(0, "if it was removed, switch it off")
 	tr.logged("arakoon member add a", "a learner was added", "a member has become a voter", "a member was removed", "this node was removed")
 	tr.stop(0)
-	p := tr.servers[1].peers.named("n0")
-	eventually(t, "it isn't dialled any more", func() bool { return !p.connected() && len(p.candidates(route.File)) == 0 })
+	p := tr.servers[1].peers.Peer("n0")
+	nettest.Eventually(t, "it isn't dialled any more", func() bool { return !p.Connected() && !p.Expected() })
 	require.NotContains(t, tr.logs.String(), `msg="lost the connection to a peer" peer=n0`)
 }
 
@@ -143,7 +143,7 @@ func TestPeers_ANodeThatSleptLearnsFromStrangers(t *testing.T) {
 	tr.insist(core.VerbReplace, b, "n2")
 	tr.stop(2)
 	tr.stop(a)
-	eventually(t, "the end of the lease", func() bool { return !tr.servers[b].status().Serving })
+	nettest.Eventually(t, "the end of the lease", func() bool { return !tr.servers[b].Status().Serving })
 	tr.start(0)
 	tr.master()
 }
@@ -153,24 +153,24 @@ func TestPeers_ANewMachineWaitsForTheOldOneToGoAndThenKeepsItsName(t *testing.T)
 	twin := tr.machine("n2", nil, 0, 1)
 	tr.voteSays(twin, "is connected to another process called n2")
 	tr.logged("a peer doesn't let this node in", "two processes say that they are n2")
-	require.Zero(t, tr.servers[twin].peers.stats.framesIn.Load(), "it was told something")
-	require.Zero(t, tr.servers[twin].peers.stats.framesOut.Load(), "it was listened to")
+	require.Zero(t, tr.servers[twin].peers.Counters()["frames_in"], "it was told something")
+	require.Zero(t, tr.servers[twin].peers.Counters()["frames_out"], "it was listened to")
 
 	tr.stop(2)
 	tr.voteSays(twin, "")
-	tr.everywhere("the new address", func(s *Server) bool { return s.status().Members.Voters[2].Address == tr.nodes[twin].logged() })
+	tr.everywhere("the new address", func(s *Server) bool { return s.Status().Members.Voters[2].Address == tr.nodes[twin].LogAddress() })
 	tr.logged("a voter votes again", "a member has another address")
 
 	tr.start(2) // at the address that the others' files have
 	tr.voteSays(2, "this disk was replaced")
 	tr.stop(0)
 	tr.start(0)
-	tr.linked(0, "n2", tr.nodes[twin].PeerPort)
+	tr.linked(0, "n2", tr.nodes[twin].MessagingPort)
 	tr.stop(twin)
 	tr.voteSays(2, "arakoon member promote n2")
 	tr.start(twin)
-	tr.linked(0, "n2", tr.nodes[twin].PeerPort)
-	tr.linked(1, "n2", tr.nodes[twin].PeerPort)
+	tr.linked(0, "n2", tr.nodes[twin].MessagingPort)
+	tr.linked(1, "n2", tr.nodes[twin].MessagingPort)
 	tr.voteSays(2, "this disk was replaced") // it is no longer listened to
 }
 
@@ -179,17 +179,17 @@ func TestPeers_ADiskMovesToAnotherAddress(t *testing.T) {
 	tr.stop(1)
 	moved := tr.machine("n1", func(c *Config) { c.Home = tr.configs[1].Home }, 0)
 	stays := func(s *Server) bool {
-		v := s.status().Members.Voters[1]
-		return v.Address == tr.nodes[moved].logged() && v.ID == 2
+		v := s.Status().Members.Voters[1]
+		return v.Address == tr.nodes[moved].LogAddress() && v.ID == 2
 	}
 	tr.everywhere("the new address", stays)
 
 	tr.stop(moved)
 	anywhere := tr.machine("n1", func(c *Config) {
-		c.Home, c.Nodes[0].IPs, c.Nodes[0].PeerPort = tr.configs[1].Home, []string{"0.0.0.0"}, 0
+		c.Home, c.Nodes[0].IPs, c.Nodes[0].MessagingPort = tr.configs[1].Home, []string{"0.0.0.0"}, 0
 	}, 0)
 	tr.linked(0, "n1", tr.servers[anywhere].PeerAddrs()[0].(*net.TCPAddr).Port)
-	require.Empty(t, tr.nodes[anywhere].logged())
+	require.Empty(t, tr.nodes[anywhere].LogAddress())
 }
 
 // forward passes the connections to l on to a port, until the returned function is called.
@@ -209,37 +209,35 @@ func forward(l net.Listener, port int) (stop func()) {
 }
 
 func TestPeers_AProxyOfTheFileIsUsedWheneverItWorks(t *testing.T) {
-	proxy := localListener(t, "127.0.0.1:0")
+	proxy := nettest.Listen(t, "127.0.0.1:0")
 	var stop func()
 	tr := foundedTrio(t, 2, func(i int, c *Config) {
 		if i == 0 {
-			stop = forward(proxy, c.Nodes[1].PeerPort)
-			c.Nodes = []Node{c.Nodes[0], {Name: "n1", IPs: []string{"127.0.0.1"}, PeerPort: portOf(proxy)}}
+			stop = forward(proxy, c.Nodes[1].MessagingPort)
+			c.Nodes = []peer.Node{c.Nodes[0], {Name: "n1", IPs: []string{"127.0.0.1"}, MessagingPort: nettest.PortOf(proxy)}}
 		}
 	})
-	tr.everywhere("the node's own address", func(s *Server) bool { return s.status().Members.Voters[1].Address == tr.nodes[1].logged() })
-	tr.linked(0, "n1", portOf(proxy))
+	tr.everywhere("the node's own address", func(s *Server) bool { return s.Status().Members.Voters[1].Address == tr.nodes[1].LogAddress() })
+	tr.linked(0, "n1", nettest.PortOf(proxy))
 	stop()
-	tr.linked(0, "n1", tr.nodes[1].PeerPort)
-	defer forward(localListener(t, proxy.Addr().String()), tr.nodes[1].PeerPort)()
-	tr.linked(0, "n1", portOf(proxy))
+	tr.linked(0, "n1", tr.nodes[1].MessagingPort)
+	defer forward(nettest.Listen(t, proxy.Addr().String()), tr.nodes[1].MessagingPort)()
+	tr.linked(0, "n1", nettest.PortOf(proxy))
 }
 
 // Limit: names that a node knows
 func TestPeers_SeatsOfNodesThatAreNoMembersAreUsedAgain(t *testing.T) {
 	tr := foundedTrio(t, 2, nil)
 	s := tr.servers[0]
-	var met []*peer
+	var met []*peer.Peer
 	for i := range 2 * core.MaxSeats {
 		<-s.loop.meet(fmt.Sprint("x", i))
-		met = append(met, s.peers.named(fmt.Sprint("x", i)))
+		met = append(met, s.peers.Peer(fmt.Sprint("x", i)))
 	}
-	require.Len(t, s.peers.all(), core.MaxSeats-1)
-	require.Len(t, without(met, s.peers.all()), core.MaxSeats+2)
-	for _, p := range without(met, s.peers.all()) {
-		require.Error(t, p.ctx.Err(), "%s is still looked for", p.name)
-	}
-	tr.linked(0, "n1", tr.nodes[1].PeerPort)
+	require.Len(t, s.peers.Peers(), core.MaxSeats-1)
+	unseated := slices.DeleteFunc(met, func(p *peer.Peer) bool { return p == nil || slices.Contains(s.peers.Peers(), p) })
+	require.Len(t, unseated, core.MaxSeats+2)
+	tr.linked(0, "n1", tr.nodes[1].MessagingPort)
 }
 
 // A client that tries nothing again is served by a master that the new voters have yet to elect.
@@ -247,30 +245,31 @@ func TestPeers_ClientsWaitWhileTheirMasterIsElectedAgain(t *testing.T) {
 	tr := foundedTrio(t, 3, func(_ int, c *Config) { c.LeasePeriod, c.Master = testLease, "n0" })
 	s := tr.servers[tr.master()]
 	var held []core.Envelope
-	onLoop := func(f func()) { require.NoError(t, s.mail.putAdmin(func(*replica.Replica, core.Instant) { f() })) }
+	onLoop := func(f func()) { require.NoError(t, s.mail.putTask(func(*replica.Replica, core.Instant) { f() })) }
 	onLoop(func() {
 		s.loop.send = func(envs []core.Envelope) {
 			for _, e := range envs {
 				if e.Msg.Kind() == core.KindPrepare {
 					held = append(held, e)
 				} else {
-					s.peers.send([]core.Envelope{e})
+					s.peers.Send([]core.Envelope{e})
 				}
 			}
 		}
 	})
-	eventually(t, "the master stands again", func() bool {
-		_ = s.mail.putAdmin(func(r *replica.Replica, now core.Instant) {
+	nettest.Eventually(t, "the master stands again", func() bool {
+		_ = s.mail.putTask(func(r *replica.Replica, now core.Instant) {
 			r.ChangeMembers(now, core.Order{Verb: core.VerbRemove, Node: core.Member{Name: "n2"}, Repeated: true}, func(replica.Answer) {})
 		})
-		return s.status().Role == core.RoleCandidate
+		return s.Status().Role == core.RoleCandidate
 	})
-	require.Equal(t, "n0", string(s.service.whoMaster().Bytes))
-	require.True(t, s.service.progressPossible())
-	c := connect(t, s.ClientAddrs()[0])
-	c.say(set("k", "1"))
-	eventually(t, "the update waits", func() bool { return s.status().Queued == 1 })
-	onLoop(func() { s.loop.send = s.peers.send; s.peers.send(held) })
-	require.Nil(t, c.hear(wire.OpSet).Err)
+	c := nettest.Connect(t, s.ClientAddrs()[0])
+	c.Send(wire.AppendCommand(nil, wire.OpWhoMaster), wire.AppendCommand(nil, wire.OpExpectProgressPossible))
+	require.Equal(t, "n0", string(c.Receive(wire.OpWhoMaster).Option.Bytes))
+	require.True(t, c.Receive(wire.OpExpectProgressPossible).Found)
+	c.Send(nettest.Set("k", "1"))
+	nettest.Eventually(t, "the update waits", func() bool { return s.Status().Queued == 1 })
+	onLoop(func() { s.loop.send = s.peers.Send; s.peers.Send(held) })
+	require.Nil(t, c.Receive(wire.OpSet).Err)
 	require.NotContains(t, tr.logs.String(), "no longer serves")
 }

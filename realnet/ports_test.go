@@ -11,12 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/realnet/machine"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // The process before may need a moment to end.
 func TestPorts_OneThatIsTakenIsTriedAgain(t *testing.T) {
-	taken := localListener(t, "127.0.0.1:0")
-	var text lockedBuffer
+	taken := nettest.Listen(t, "127.0.0.1:0")
+	var text nettest.LogBuffer
 	log := slog.New(slog.NewTextHandler(&text, nil))
 	ended := make(chan struct{})
 	go func() {
@@ -34,8 +35,8 @@ func TestPorts_OneThatIsTakenIsTriedAgain(t *testing.T) {
 }
 
 // Limit: time for a port that is taken to become free
-func TestPorts_WhoHasOneForLongIsNamed(t *testing.T) {
-	taken := localListener(t, "127.0.0.1:0")
+func TestPorts_TheErrorNamesTheProcessThatHasThePort(t *testing.T) {
+	taken := nettest.Listen(t, "127.0.0.1:0")
 	defer func() { require.NoError(t, taken.Close()) }()
 	_, err := machine.ListenOn(taken.Addr().String(), "client", slog.New(slog.DiscardHandler), 0)
 	require.True(t, errors.Is(err, syscall.EADDRINUSE), "%v", err)

@@ -1,22 +1,25 @@
 package realnet
 
 import (
+	"context"
 	crand "crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
 	"sync"
+	"time"
 
-	"golang.org/x/sync/singleflight"
-
-	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/machine"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
 // Server is one running node.
@@ -27,16 +30,15 @@ type Server struct {
 	loop    *loop
 	mail    *mailbox
 	workers *workers
-	peers   *transport
-	service *service
-	admin   *admin
+	peers   *peer.Transport
+	service *service.Service
+	admin   *admin.Server // listens only if the node has an admin port
 
 	logDisk   disk.Disk
 	storeDisk disk.Disk
 	storeLock disk.Unlocker // nil: the log has it
 	backups   *backups
-	scans     singleflight.Group // of the state, for status pages
-	endLog    func()             // writes the last lines
+	endLog    func() // writes the last lines
 
 	clientAddrs, peerAddrs []net.Addr
 
@@ -74,7 +76,7 @@ func (s *Server) open() (err error) {
 		return err
 	}
 	if s.store, err = s.openStore(); err == nil {
-		if s.cfg.besideLog() {
+		if s.cfg.storeSharesLogDir() {
 			s.unlock() // for the log to take
 		}
 		s.replica, err = s.openReplica()
@@ -103,11 +105,11 @@ func (s *Server) openStore() (*kvstore.Store, error) {
 	if err := removeCopies(s.storeDisk, s.cfg.StoreFile); err != nil {
 		return nil, err
 	}
-	store, err := kvstore.Open(kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: tree.NewCache(s.cfg.CacheBytes),
+	store, err := kvstore.Open(kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: tree.NewCache(s.cfg.StoreCache),
 		Functions: s.cfg.Functions, FreezeEntries: uint64(s.cfg.CheckpointEntries), FreezeBytes: uint64(s.cfg.CheckpointBytes),
 		TablesPerPoint: uint64(s.cfg.Limits.Scarcity)})
 	if err != nil {
-		return nil, fmt.Errorf("realnet: store in %s: %w", s.cfg.below(s.cfg.StoreDir), err)
+		return nil, fmt.Errorf("realnet: store in %s: %w", s.cfg.resolve(s.cfg.StoreDir), err)
 	}
 	return store, nil
 }
@@ -115,17 +117,17 @@ func (s *Server) openStore() (*kvstore.Store, error) {
 func (s *Server) openReplica() (*replica.Replica, error) {
 	var seed [8]byte
 	random(seed[:])
-	segment, err := s.cfg.segment(s.logDisk)
+	segment, err := s.cfg.segmentSize(s.logDisk)
 	if err != nil {
 		return nil, errors.Join(err, s.store.Close())
 	}
 	r, err := replica.Open(replica.Config{
 		Core: s.cfg.coreConfig(binary.LittleEndian.Uint64(seed[:])), Dir: ".",
-		SegmentBytes: segment, MaxEntries: s.cfg.SegmentEntries, Preallocate: min(preallocate, segment/4),
+		SegmentBytes: segment, MaxEntries: s.cfg.TLogMaxEntries, Preallocate: min(preallocate, segment/4),
 		Compress: !s.cfg.NoCompression, Reserve: reserveSegments * segment,
 		Retention:        tlog.Retention{Bytes: s.cfg.RetentionBytes, Entries: s.cfg.RetentionEntries},
-		CacheBytes:       int64(s.cfg.Limits.part(tlog.DefaultCacheBytes)),
-		Limits:           replica.Limits{Bytes: s.cfg.Limits.part(replica.MaxQueuedBytes), Log: s.cfg.Limits.part(replica.MaxUnwrittenBytes)},
+		CacheBytes:       int64(s.cfg.Limits.Scale(tlog.DefaultCacheBytes)),
+		Limits:           replica.Limits{Bytes: s.cfg.Limits.Scale(replica.MaxQueuedBytes), Log: s.cfg.Limits.Scale(replica.MaxUnwrittenBytes)},
 		CheckpointPeriod: s.cfg.CheckpointPeriod, ReadOnly: s.cfg.ReadOnly, Rand: random,
 	}, s.logDisk, s.store, machine.BootClock())
 	if err != nil {
@@ -144,30 +146,48 @@ const reserveSegments = 2
 // random fills b from the system's generator, which can't fail on Linux.
 func random(b []byte) { _, _ = crand.Read(b) }
 
-// start sets everything going.
+// start starts the workers, the three ports and the loop.
 func (s *Server) start(ls *listeners) {
 	s.cfg.Log, s.endLog = machine.StartLines(s.cfg.Log)
 	s.backups = newBackups(s.storeDisk)
 	s.clientAddrs, s.peerAddrs = addrsOf(ls.client), addrsOf(ls.peer)
 	s.workers = startWorkers(s.mail.putFinished)
 	s.loop = newLoop(s.replica, s.mail, s.workers, machine.BootClock, s.cfg.Log)
-	s.peers = newTransport(&s.cfg, s.status().Incarnation, ls.peer, s.mail.putPeers, s.loop.meet)
-	s.peers.learn(s.loop.known)
-	s.peers.start()
-	s.loop.store = s.store
-	s.loop.raise, s.loop.learn, s.loop.send = s.peers.cluster.raise, s.peers.learn, s.peers.send
-	s.loop.answer = deliverAnswers
-	s.service = startService(s, ls.client)
-	if len(ls.admin) > 0 {
-		startAdmin(s, ls.admin[0])
-	}
+	s.loop.store, s.loop.answer = s.store, deliverAnswers
+	s.startPeers(ls.peer)
+	s.startServices(ls)
 	s.cfg.Log.Info("node started", "node", s.cfg.Name, "cluster", s.cfg.ClusterID,
 		"clients", fmt.Sprint(s.clientAddrs), "peers", fmt.Sprint(s.peerAddrs), "lease", s.cfg.LeasePeriod)
 	go s.watchFiles()
-	go s.workers.watchHangs(&hangTeller{log: s.cfg.Log, node: s.cfg.Name})
+	go s.workers.watchHangs(&hangLogger{log: s.cfg.Log, node: s.cfg.Name})
 	go func() {
 		s.finish(s.loop.run())
 	}()
+}
+
+// startPeers connects the loop to the other nodes.
+func (s *Server) startPeers(listeners []net.Listener) {
+	c := &s.cfg
+	cfg := &peer.Config{ClusterID: c.ClusterID, Name: c.Name, Nodes: c.Nodes, LeasePeriod: c.LeasePeriod, Limits: c.Limits, Log: c.Log}
+	s.peers = peer.NewTransport(cfg, s.Status().Incarnation, listeners, s.mail.putMessages, s.loop.meet)
+	s.peers.SetDirectory(s.loop.directory)
+	s.peers.Start()
+	s.loop.setVersion, s.loop.setDirectory, s.loop.send = s.peers.SetVersion, s.peers.SetDirectory, s.peers.Send
+}
+
+// startServices serves the client port and the admin port. Both servers exist before either
+// starts, because the first client may already ask for the members.
+func (s *Server) startServices(ls *listeners) {
+	c := &s.cfg
+	s.service = service.New(service.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly,
+		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.Log,
+		Singleton: s.singleton, Members: func() client.Membership { return s.admin.Membership() }}, s, ls.client)
+	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Name: c.Name,
+		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleTurn, Limits: c.Limits, Log: c.Log}, s, s.peers, s.service)
+	s.service.Start()
+	if len(ls.admin) > 0 {
+		s.admin.Start(ls.admin[0])
+	}
 }
 
 // finish stops everything once the loop has ended, with the reason of that.
@@ -176,13 +196,11 @@ func (s *Server) finish(cause error) {
 	if cause != nil {
 		s.cfg.Log.Error("node stops: it can no longer keep its promises", "node", s.cfg.Name, "reason", cause)
 	}
-	s.peers.close() // nothing may be said any more
-	s.service.close()
-	if s.admin != nil {
-		s.admin.close()
-	}
+	s.peers.Close() // nothing may be said any more
+	s.service.Close()
+	s.admin.Close()
 	s.workers.stop()
-	s.loop.takeBack()
+	s.loop.finishLastJobs()
 	s.err = errors.Join(cause, s.replica.Close())
 	s.unlock()
 	s.cfg.Log.Info("node stopped", "node", s.cfg.Name)
@@ -190,13 +208,32 @@ func (s *Server) finish(cause error) {
 	close(s.done)
 }
 
-// Close stops the node cleanly and waits until nothing of it runs: a job on the
-// disk ends first; whoever waits for an answer loses the connection. It returns
-// what Err returns.
+// Close stops the node without a hand-over, and waits until all of its goroutines have ended. Running
+// disk jobs finish first; clients that wait for an answer lose their connections. It returns what Err
+// returns.
 func (s *Server) Close() error {
 	s.stopOnce.Do(s.mail.stop)
 	<-s.done
 	return s.err
+}
+
+// stopGrace is how long a stopping node keeps answering, so that its clients learn of the next master.
+// An update whose connection just closed would have an unknown outcome.
+const stopGrace = 100 * time.Millisecond
+
+// Stop ends the node so that nobody notices: a master hands over first; then what
+// was applied is written to the store, so that the next start has nothing to
+// replay; then it is as Close. When ctx ends the rest is left out.
+func (s *Server) Stop(ctx context.Context) error {
+	if err := s.Await(ctx, s.prepareStop); err != nil {
+		s.cfg.Log.Warn("the stop is not as clean as it could be", "node", s.cfg.Name, "reason", err)
+	}
+	select {
+	case <-time.After(stopGrace):
+	case <-ctx.Done():
+	case <-s.done:
+	}
+	return s.Close()
 }
 
 // Done is closed when the node has stopped, by Close or by itself.
@@ -213,27 +250,4 @@ func (s *Server) ClientAddrs() []net.Addr { return s.clientAddrs }
 func (s *Server) PeerAddrs() []net.Addr { return s.peerAddrs }
 
 // AdminAddr is the address of the admin listener, nil without one.
-func (s *Server) AdminAddr() net.Addr {
-	if s.admin == nil {
-		return nil
-	}
-	return s.admin.addr
-}
-
-// What the client service asks of the loop.
-
-// submit hands over a connection's calls, all or none of them: ErrBusy when too
-// many wait.
-func (s *Server) submit(calls []*call) error { return s.mail.putCalls(calls) }
-
-// admit says whether an update may ever be executed, on the session's goroutine.
-func (s *Server) admit(update []byte) error { return s.replica.Admit(update) }
-
-// reads is the published pair for readers on any goroutine.
-func (s *Server) reads() *replica.ReadView { return s.replica.Reads() }
-
-// clock is the node's clock, as the core's lease ends mean it.
-func (s *Server) clock() core.Instant { return machine.BootClock() }
-
-// status is the newest published status, at most statusEvery old in a busy node.
-func (s *Server) status() replica.Status { return *s.loop.published.Load() }
+func (s *Server) AdminAddr() net.Addr { return s.admin.Addr() }

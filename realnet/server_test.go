@@ -17,18 +17,23 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
 // trio is a cluster of servers in this process, on loopback.
 type trio struct {
 	t       *testing.T
 	client  *client.Client
-	nodes   []Node
+	nodes   []peer.Node
 	configs []Config
 	servers []*Server // nil: not running
-	logs    *lockedBuffer
+	logs    *nettest.LogBuffer
 }
 
 const testLease = 3 * time.Second // longer than a sync may take on a busy machine
@@ -38,12 +43,12 @@ const testLease = 3 * time.Second // longer than a sync may take on a busy machi
 func newTrio(t *testing.T, n int, edit func(i int, c *Config)) *trio {
 	t.Helper()
 	t.TempDir() // so that the directories are removed after the servers have stopped
-	tr := &trio{t: t, logs: &lockedBuffer{}, servers: make([]*Server, n)}
+	tr := &trio{t: t, logs: &nettest.LogBuffer{}, servers: make([]*Server, n)}
 	var ls, clients []net.Listener
 	for i := range n {
-		ls, clients = append(ls, localListener(t, "127.0.0.1:0")), append(clients, localListener(t, "127.0.0.1:0"))
-		tr.nodes = append(tr.nodes, Node{Name: fmt.Sprintf("n%d", i), IPs: []string{"127.0.0.1"},
-			PeerPort: portOf(ls[i]), ClientPort: portOf(clients[i])})
+		ls, clients = append(ls, nettest.Listen(t, "127.0.0.1:0")), append(clients, nettest.Listen(t, "127.0.0.1:0"))
+		tr.nodes = append(tr.nodes, peer.Node{Name: fmt.Sprintf("n%d", i), IPs: []string{"127.0.0.1"},
+			MessagingPort: nettest.PortOf(ls[i]), ClientPort: nettest.PortOf(clients[i])})
 	}
 	t.Cleanup(func() {
 		for i, s := range tr.servers {
@@ -57,7 +62,7 @@ func newTrio(t *testing.T, n int, edit func(i int, c *Config)) *trio {
 	tr.client = tr.newClient()
 	for i := range n {
 		c := Config{ClusterID: "ricky", Nodes: tr.nodes, Name: tr.nodes[i].Name, Home: t.TempDir(),
-			LeasePeriod: testLease, CacheBytes: 8 << 20, PeerListener: ls[i], ClientListener: clients[i], Log: slog.New(slog.NewTextHandler(tr.logs, nil))}
+			LeasePeriod: testLease, StoreCache: 8 << 20, PeerListener: ls[i], ClientListener: clients[i], Log: slog.New(slog.NewTextHandler(tr.logs, nil))}
 		if edit != nil {
 			edit(i, &c)
 		}
@@ -87,9 +92,9 @@ func (tr *trio) stop(i int) {
 func (tr *trio) master() int {
 	tr.t.Helper()
 	m := -1
-	eventually(tr.t, "a master", func() bool {
+	nettest.Eventually(tr.t, "a master", func() bool {
 		for i, s := range tr.servers {
-			if s != nil && s.status().Serving {
+			if s != nil && s.Status().Serving {
 				m = i
 				return true
 			}
@@ -102,13 +107,13 @@ func (tr *trio) master() int {
 // converged waits until all running servers have the same state, of n keys.
 func (tr *trio) converged(n int) {
 	tr.t.Helper()
-	eventually(tr.t, "equal states", func() bool {
-		var first *StatusPage
+	nettest.Eventually(tr.t, "equal states", func() bool {
+		var first *admin.StatusPage
 		for _, s := range tr.servers {
 			if s == nil {
 				continue
 			}
-			p := s.StatusPage(true)
+			p := s.admin.StatusPage(true)
 			if first == nil {
 				first = &p
 			}
@@ -163,8 +168,8 @@ func TestServer_NoQuorumNoService(t *testing.T) {
 			tr.stop(i)
 		}
 	}
-	eventually(t, "the master steps down", func() bool { return !tr.servers[m].status().Serving })
-	_, _, ok := tr.servers[m].reads().Serve(tr.servers[m].clock)
+	nettest.Eventually(t, "the master steps down", func() bool { return !tr.servers[m].Status().Serving })
+	_, _, ok := tr.servers[m].Reads().Serve(tr.servers[m].Clock)
 	require.False(t, ok, "a read was served without a lease")
 }
 
@@ -173,22 +178,22 @@ func TestServer_DropMasterHandsMastershipOn(t *testing.T) {
 	tr := newTrio(t, 3, nil)
 	m := tr.master()
 	done := make(chan error, 1)
-	tr.servers[m].dropMaster(func(err error) { done <- err })
+	tr.servers[m].DropMaster(func(err error) { done <- err })
 	require.NoError(t, <-done)
 	next := m
-	eventually(t, "another master", func() bool {
+	nettest.Eventually(t, "another master", func() bool {
 		next = tr.master()
 		return next != m
 	})
 	began := time.Now()
-	tr.servers[next].dropMaster(func(err error) { done <- err })
+	tr.servers[next].DropMaster(func(err error) { done <- err })
 	require.NoError(t, <-done)
 	require.Greater(t, time.Since(began), testLease/2, "who says so without end leaves a master time to serve")
 	tr.stop(m)
-	s := &Server{mail: newMailbox(Limits{})}
+	s := &Server{mail: newMailbox(guard.Limits{})}
 	s.mail.stop()
-	s.handOver("", func(err error) { done <- err })
-	require.ErrorIs(t, <-done, errStopped)
+	s.HandOver("", func(err error) { done <- err })
+	require.ErrorIs(t, <-done, service.ErrStopped)
 }
 
 // brokenDisk fails every sync once it is told to.
@@ -241,7 +246,7 @@ func TestServer_AFailedSyncStopsItForGood(t *testing.T) {
 	tr.attempt() // a write that can't get durable here
 	select {
 	case <-s.Done():
-	case <-time.After(patience):
+	case <-time.After(nettest.Patience):
 		t.Fatal("the server goes on after a failed sync")
 	}
 	require.ErrorIs(t, s.Err(), errBroken)
@@ -254,20 +259,20 @@ func TestStart_RefusesWhatCannotWork(t *testing.T) {
 	goleak.VerifyNone(t)
 	good := func() Config {
 		return Config{ClusterID: "c", Name: "n0", Home: t.TempDir(),
-			Nodes: []Node{{Name: "n0", IPs: []string{"127.0.0.1"}}}}
+			Nodes: []peer.Node{{Name: "n0", IPs: []string{"127.0.0.1"}}}}
 	}
-	taken := localListener(t, "127.0.0.1:0")
+	taken := nettest.Listen(t, "127.0.0.1:0")
 	defer func() { _ = taken.Close() }()
 	for what, edit := range map[string]func(*Config){
 		"the cluster id is empty":           func(c *Config) { c.ClusterID = "" },
 		"has no home directory":             func(c *Config) { c.Home = "" },
 		"is not one of the cluster's nodes": func(c *Config) { c.Name = "x" },
 		"has no ip":                         func(c *Config) { c.Nodes[0].IPs = nil },
-		"has port 70000":                    func(c *Config) { c.Nodes[0].PeerPort = 70000 },
-		"has no messaging port":             func(c *Config) { c.Nodes = append(c.Nodes, Node{Name: "n1", IPs: []string{"127.0.0.1"}}) },
-		"1 to 255 are allowed":              func(c *Config) { c.Nodes = append(c.Nodes, Node{Name: strings.Repeat("n", 256)}) },
+		"has port 70000":                    func(c *Config) { c.Nodes[0].MessagingPort = 70000 },
+		"has no messaging port":             func(c *Config) { c.Nodes = append(c.Nodes, peer.Node{Name: "n1", IPs: []string{"127.0.0.1"}}) },
+		"1 to 255 are allowed":              func(c *Config) { c.Nodes = append(c.Nodes, peer.Node{Name: strings.Repeat("n", 256)}) },
 		"lease period":                      func(c *Config) { c.LeasePeriod = time.Nanosecond },
-		"messaging port of node n0":         func(c *Config) { c.Nodes[0].PeerPort = portOf(taken) },
+		"messaging port of node n0":         func(c *Config) { c.Nodes[0].MessagingPort = nettest.PortOf(taken) },
 	} {
 		c := good()
 		edit(&c)
@@ -285,7 +290,7 @@ func TestStart_RefusesWhatCannotWork(t *testing.T) {
 }
 
 func TestAdmin_StatusAndLiveness(t *testing.T) {
-	l := localListener(t, "127.0.0.1:0")
+	l := nettest.Listen(t, "127.0.0.1:0")
 	tr := newTrio(t, 1, func(_ int, c *Config) { c.AdminListener = l })
 	tr.write(0, 3)
 	get := func(path string) (int, string) {
@@ -304,10 +309,10 @@ func TestAdmin_StatusAndLiveness(t *testing.T) {
 	require.Equal(t, 404, code)
 
 	tr.converged(3)
-	var p StatusPage
-	eventually(t, "the status shows the writes", func() bool {
+	var p admin.StatusPage
+	nettest.Eventually(t, "the status shows the writes", func() bool {
 		_, body = get("/statusz")
-		p = StatusPage{}
+		p = admin.StatusPage{}
 		return json.Unmarshal([]byte(body), &p) == nil && p.Counters["updates"] == 3 && p.Applied == p.At
 	})
 	require.Equal(t, "n0", p.Name)
@@ -318,21 +323,8 @@ func TestAdmin_StatusAndLiveness(t *testing.T) {
 	require.EqualValues(t, 3, p.KeyCount)
 	require.Len(t, p.ContentDigest, 32)
 	_, body = get("/statusz?brief")
-	var brief StatusPage
+	var brief admin.StatusPage
 	require.NoError(t, json.Unmarshal([]byte(body), &brief))
 	require.True(t, brief.Serving)
 	require.Empty(t, brief.ContentDigest)
-}
-
-// TestNode_ListensBehindAName: a machine may know its own name by an address that nobody
-// else can reach.
-func TestNode_ListensBehindAName(t *testing.T) {
-	for _, c := range []struct{ ips, want []string }{
-		{[]string{"10.0.0.1", "fe80::1"}, []string{"10.0.0.1:7", "[fe80::1]:7"}},
-		{[]string{"localhost"}, []string{"localhost:7"}},
-		{[]string{"n0.example.org"}, []string{":7"}},
-		{[]string{"10.0.0.1", "n0.example.org"}, []string{":7"}},
-	} {
-		require.Equal(t, c.want, (&Node{IPs: c.ips}).listenAddresses(7))
-	}
 }

@@ -9,13 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // Masters stop cleanly under load, one after the other: every update has a known outcome.
 func TestStop_LosesNoAnswer(t *testing.T) {
 	tr := newTrio(t, 3, nil)
 	tr.master()
-	ctx, cancel := context.WithTimeout(context.Background(), 8*patience) // an update that is cut off has an unknown outcome
+	ctx, cancel := context.WithTimeout(context.Background(), 8*nettest.Patience) // an update that is cut off has an unknown outcome
 	defer cancel()
 	var over atomic.Bool
 	var wg sync.WaitGroup

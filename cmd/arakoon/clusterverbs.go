@@ -15,7 +15,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
@@ -162,7 +162,7 @@ long: more than 100,000 keys, or 64 MiB. Without a serving master the exit code 
 
 // nodeStatus is what one node says.
 type nodeStatus struct {
-	page realnet.StatusPage
+	page admin.StatusPage
 	// fromAdminPort: the page came from the admin listener; else only Name, Role, Master
 	// and Applied are known.
 	fromAdminPort bool
@@ -301,7 +301,7 @@ func statusCells(s *nodeStatus) []string {
 }
 
 // versions tells what the cluster speaks, as a node knows it, and what the node could.
-func versions(p *realnet.StatusPage) string {
+func versions(p *admin.StatusPage) string {
 	switch p.Speaks {
 	case 0: // a build that doesn't say
 		return "-"

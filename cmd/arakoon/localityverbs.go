@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
@@ -63,7 +63,7 @@ func (a *app) localityShowVerb() *cobra.Command {
 // printLocality prints what the best informed node says: the master, else the one
 // that has committed most.
 func (a *app) printLocality(answers []nodeStatus) error {
-	var best *realnet.StatusPage
+	var best *admin.StatusPage
 	var errs []error
 	for i := range answers {
 		p := &answers[i].page

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
@@ -140,7 +140,7 @@ func nodeCells(s *nodeStatus) []string {
 }
 
 // notes says what an operator should know of a node, most urgent first.
-func notes(p *realnet.StatusPage) string {
+func notes(p *admin.StatusPage) string {
 	var list []string
 	add := func(on bool, text string) {
 		if on {
@@ -149,7 +149,7 @@ func notes(p *realnet.StatusPage) string {
 	}
 	add(p.Waiting != "", p.Waiting)
 	add(p.Votes != "" && (p.Serving || p.Master == "" && p.Vote == core.VoteCounts.String()), p.Votes)
-	add(p.Disk.Lost != "", p.Disk.Lost)
+	add(p.Disk.LostFile != "", p.Disk.LostFile)
 	add(p.Disk.Full, "disk full")
 	add(p.Disk.Low && !p.Disk.Full, "disk nearly full: only deletes are accepted")
 	for _, h := range p.Hanging {
@@ -159,7 +159,7 @@ func notes(p *realnet.StatusPage) string {
 	add(len(p.Log.Damage) > 0, "the log is damaged")
 	for _, port := range slices.Sorted(maps.Keys(p.Connections)) {
 		c := p.Connections[port]
-		add(c.Open >= c.Places, fmt.Sprintf("all %d places of the %s port are taken, %d by %s", c.Places, port, c.MostOpen, c.Most))
+		add(c.Open >= c.Slots, fmt.Sprintf("all %d places of the %s port are taken, %d by %s", c.Slots, port, c.TopOriginOpen, c.TopOrigin))
 	}
 	for _, dc := range p.Waived {
 		add(true, dc+" is waived")

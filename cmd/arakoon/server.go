@@ -16,6 +16,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
 func (a *app) serverVerb() *cobra.Command {
@@ -136,18 +137,18 @@ func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodeLog) (r
 		ClusterID: cfg.ClusterID, ClusterIncarnation: cfg.Incarnation, Name: n.Name,
 		LeasePeriod: cfg.LeasePeriod, BootstrapWithout: o.without, ReadOnly: cfg.ReadOnly,
 		Rule: cfg.Rule, Master: cfg.Master, Preferred: cfg.Preferred, StableFor: cfg.StableFor,
-		SegmentBytes: cfg.TLogMaxSize, SegmentEntries: cfg.TLogMaxEntries, Log: log.Logger,
-		CacheBytes: n.StoreCache, StoreFile: n.StoreFile(),
+		TLogMaxSize: cfg.TLogMaxSize, TLogMaxEntries: cfg.TLogMaxEntries, Log: log.Logger,
+		StoreCache: n.StoreCache, StoreFile: n.StoreFile(),
 		CheckpointEntries: cfg.CheckpointEntries, CheckpointBytes: cfg.CheckpointBytes, CheckpointPeriod: cfg.CheckpointPeriod,
 		RetentionBytes: cfg.Retention, RetentionEntries: cfg.RetentionEntries, NoCompression: n.NoCompression,
 	}
-	if c.CacheBytes == 0 {
-		c.CacheBytes = realnet.DefaultCache
+	if c.StoreCache == 0 {
+		c.StoreCache = realnet.DefaultCache
 	}
 	for _, d := range []struct {
 		path string
 		to   *string
-	}{{n.Home, &c.Home}, {n.TLogDir, &c.TLogDir}, {n.TLXDir, &c.ArchiveDir}, {n.StoreDir(), &c.StoreDir}} {
+	}{{n.Home, &c.Home}, {n.TLogDir, &c.TLogDir}, {n.TLXDir, &c.TLXDir}, {n.StoreDir(), &c.StoreDir}} {
 		abs, err := filepath.Abs(d.path)
 		if err != nil {
 			return c, err
@@ -156,7 +157,7 @@ func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodeLog) (r
 	}
 	for i := range cfg.Nodes {
 		m := &cfg.Nodes[i]
-		c.Nodes = append(c.Nodes, realnet.Node{Name: m.Name, IPs: m.IPs, ClientPort: m.ClientPort, PeerPort: m.MessagingPort,
+		c.Nodes = append(c.Nodes, peer.Node{Name: m.Name, IPs: m.IPs, ClientPort: m.ClientPort, MessagingPort: m.MessagingPort,
 			AdminPort: m.AdminPort, AdminIP: m.AdminIP, Datacentre: m.Datacentre, Learner: m.Learner, Witness: m.Witness})
 	}
 	return c, nil

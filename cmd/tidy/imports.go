@@ -50,7 +50,12 @@ var ownRules = []ownRule{
 	{"realnet/wire", []string{"core", "kvstore/command"}, "frames carry messages and commands, they do not act on them"},
 	{"realnet/client", []string{"kvstore/command", "realnet/address", "realnet/wire"}, "a program that links the client links neither server nor store"},
 	{"realnet/ini", []string{"core", "realnet/address"}, "the configuration is read before anything starts; limits come from core"},
-	{"realnet", []string{"core", "core/connorder", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/tree", "kvstore/command"}, "host 2 runs production code, never the other host; it makes the cache of the store's pages"},
+	{"realnet/guard", nil, "limits and slots are the same for every port"},
+	{"realnet/meter", nil, "a histogram doesn't know what it measures"},
+	{"realnet/peer", []string{"core", "core/frame", "realnet/address", "realnet/guard", "realnet/handshake", "realnet/route"}, "the transport carries envelopes, and knows neither replica nor store"},
+	{"realnet/service", []string{"core", "core/connorder", "core/replica", "kvstore", "kvstore/command", "realnet/client", "realnet/guard", "realnet/meter", "realnet/wire"}, "the client port knows its node by an interface, and no other port"},
+	{"realnet/admin", []string{"core", "core/replica", "kvstore", "kvstore/command", "kvstore/tree", "realnet/address", "realnet/client", "realnet/guard", "realnet/meter", "realnet/peer", "realnet/service"}, "the admin port reads the other ports, and knows its node by an interface"},
+	{"realnet", []string{"core", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/tree", "kvstore/command"}, "host 2 runs production code, never the other host; it makes the cache of the store's pages"},
 	{"cmd", []string{"core", "kvstore", "model", "sim", "realnet"}, "commands put everything together"},
 }
 
@@ -66,7 +71,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{"kvstore", "github.com/tidwall/btree", "the memory table: copies in constant time"},
 	{"model", "github.com/anishathalye/porcupine", "linearizability of histories"},
 	{"realnet", "golang.org/x/sys", "system calls that the standard library lacks"},
-	{"realnet", "github.com/prometheus/client_golang", "the metrics page"},
+	{"realnet/admin", "github.com/prometheus/client_golang", "the metrics page"},
 	{"realnet", "golang.org/x/sync/singleflight", "a page that is asked for often is made once"},
 	{"cmd", "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"cmd", "github.com/spf13/cobra", "the verbs of the command line"},
@@ -153,7 +158,7 @@ func ruleFor(dir string) *ownRule {
 
 // checkThirdParty judges an import of a module that isn't ours.
 func (s *source) checkThirdParty(p token.Pos, used string) []finding {
-	if s.isTest() || path.Base(s.Dir()) == "disktest" {
+	if s.isTest() || path.Base(s.Dir()) == "disktest" || s.Dir() == "realnet/nettest" {
 		if slices.ContainsFunc(testModules, func(m string) bool { return below(used, m) }) {
 			return nil
 		}

@@ -15,7 +15,7 @@ import (
 // production are the folders of what a server or its client runs, less notProduction.
 var (
 	production    = []string{"core", "kvstore", "realnet", "cmd/arakoon"}
-	notProduction = []string{"core/disk/simdisk", "core/disk/disktest", "kvstore/tree/treetest"}
+	notProduction = []string{"core/disk/simdisk", "core/disk/disktest", "kvstore/tree/treetest", "realnet/nettest"}
 )
 
 // ambiguous are names that have stood for many things. Each declaration of one counts as a

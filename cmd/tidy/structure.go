@@ -28,7 +28,7 @@ var tolerated = map[string]shape{
 	"core":            {50, 40, 30},
 	"core/replica":    {50, 20, 47},
 	"model/explore":   {50, 20, 39},
-	"realnet":         {50, 41, 56},
+	"realnet/admin":   {50, 20, 56}, // the keys of /statusz
 }
 
 // allowedShape returns the shape that a package may have.
@@ -43,7 +43,7 @@ func allowedShape(dir string) shape {
 }
 
 // optionStructs are lists of settings: their fields depend on nothing.
-var optionStructs = []string{"sim/config.Options"}
+var optionStructs = []string{"realnet.Config", "sim/config.Options"}
 
 // checkStructure holds every package against the shape that it may have.
 func checkStructure(shapes map[string]shape) []finding {

@@ -10,6 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
 // startTimeout bounds the wait for a fresh server's first mastership.
@@ -26,7 +27,7 @@ type server struct {
 // tiny makes everything happen while the rows are replayed that otherwise takes
 // hours: rolls, checkpoints, compression and collapse.
 func tiny(c *realnet.Config) {
-	c.SegmentEntries, c.SegmentBytes = 10, 64<<10
+	c.TLogMaxEntries, c.TLogMaxSize = 10, 64<<10
 	c.CheckpointEntries, c.CheckpointPeriod = 20, time.Second
 	c.RetentionBytes, c.RetentionEntries = 64<<10, 10
 }
@@ -39,7 +40,7 @@ func startServer(clusterID string) (*server, error) {
 	s := &server{cluster: clusterID, home: home}
 	cfg := realnet.Config{
 		ClusterID: clusterID, Name: nodeName, Home: home, LeasePeriod: 2 * time.Second, Functions: functions(),
-		Nodes: []realnet.Node{{Name: nodeName, IPs: []string{"127.0.0.1"}}},
+		Nodes: []peer.Node{{Name: nodeName, IPs: []string{"127.0.0.1"}}},
 	}
 	if os.Getenv(cluster.TinyEnv) != "" {
 		tiny(&cfg)

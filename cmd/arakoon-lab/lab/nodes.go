@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
-	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 )
 
 // MasterPatience is more than any healthy cluster needs for a master.
@@ -63,7 +63,7 @@ func Whole(ctx context.Context, c *cluster.Cluster) error {
 
 // broken says what is missing until a cluster is whole; nothing: "".
 func broken(ctx context.Context, c *cluster.Cluster) string {
-	var pages []realnet.StatusPage
+	var pages []admin.StatusPage
 	commit := uint64(0)
 	for _, name := range c.Names() {
 		p, err := c.Brief(ctx, name)

@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/lab"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/load"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
-	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
@@ -292,7 +292,7 @@ func (t *bigTrial) oneUpdate(ctx context.Context) error {
 
 // checkpointed has everything written to pages, and waits until the status page, which
 // lags a little, tells of so many pages at least.
-func (t *bigTrial) checkpointed(ctx context.Context, c *client.Client, pages int) (s realnet.StorePage, err error) {
+func (t *bigTrial) checkpointed(ctx context.Context, c *client.Client, pages int) (s admin.StorePage, err error) {
 	err = until(ctx, 10*time.Minute, "everything is in pages", func(ctx context.Context) (bool, error) {
 		if err := c.FlushStore(ctx, t.node); err != nil {
 			return false, err
@@ -306,7 +306,7 @@ func (t *bigTrial) checkpointed(ctx context.Context, c *client.Client, pages int
 
 // quiet has everything written to pages, and waits until nothing more is written: after
 // a long checkpoint the store's file rests for a while before it is made smaller.
-func (t *bigTrial) quiet(ctx context.Context, c *client.Client) (s realnet.StorePage, err error) {
+func (t *bigTrial) quiet(ctx context.Context, c *client.Client) (s admin.StorePage, err error) {
 	last := -1
 	err = until(ctx, 10*time.Minute, "the store is quiet", func(ctx context.Context) (bool, error) {
 		if s, err = t.checkpointed(ctx, c, 0); err != nil {

@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
@@ -57,8 +57,8 @@ func Ask(ctx context.Context, cluster, method string, n *ini.Node, path string) 
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set(realnet.ClusterHeader, cluster)
-	req.Header.Set(realnet.NodeHeader, n.Name)
+	req.Header.Set(admin.ClusterHeader, cluster)
+	req.Header.Set(admin.NodeHeader, n.Name)
 	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	resp, err := c.Do(req)
 	if err != nil {
@@ -85,7 +85,7 @@ func Ask(ctx context.Context, cluster, method string, n *ini.Node, path string) 
 // refusal reads an answer other than 200. Builds of version 2 send no code, and their one sentence
 // that matters can't change any more.
 func refusal(node string, resp *http.Response, text string) *Refusal {
-	r := &Refusal{Node: node, Text: text, Status: resp.StatusCode, Reason: resp.Header.Get("Arakoon-Reason")}
+	r := &Refusal{Node: node, Text: text, Status: resp.StatusCode, Reason: resp.Header.Get(admin.ReasonHeader)}
 	if r.Reason == "" && text == "this node is not the master" {
 		r.Reason = core.ReasonNotMaster.String()
 	}
@@ -116,7 +116,7 @@ func IsHere(n *ini.Node) bool {
 
 // Status asks a node for its status page. A brief one costs the node no view of its
 // store.
-func Status(ctx context.Context, cluster string, n *ini.Node, brief bool) (page realnet.StatusPage, err error) {
+func Status(ctx context.Context, cluster string, n *ini.Node, brief bool) (page admin.StatusPage, err error) {
 	path := "/statusz"
 	if brief {
 		path += "?brief"

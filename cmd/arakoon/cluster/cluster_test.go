@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 )
 
 // TestMain plays the parent of TestNoChildOutlivesAKilledParent if asked to.
@@ -142,17 +142,17 @@ func TestKillAndStop(t *testing.T) {
 }
 
 func TestDifferent(t *testing.T) {
-	same := realnet.StatusPage{Name: "a", At: 3, KeyCount: 1, ContentDigest: "x", Chain: "y"}
-	require.NoError(t, different([]realnet.StatusPage{same, same, same}))
-	for _, change := range []func(*realnet.StatusPage){
-		func(p *realnet.StatusPage) { p.At++ },
-		func(p *realnet.StatusPage) { p.KeyCount++ },
-		func(p *realnet.StatusPage) { p.ContentDigest = "z" },
-		func(p *realnet.StatusPage) { p.Chain = "z" },
+	same := admin.StatusPage{Name: "a", At: 3, KeyCount: 1, ContentDigest: "x", Chain: "y"}
+	require.NoError(t, different([]admin.StatusPage{same, same, same}))
+	for _, change := range []func(*admin.StatusPage){
+		func(p *admin.StatusPage) { p.At++ },
+		func(p *admin.StatusPage) { p.KeyCount++ },
+		func(p *admin.StatusPage) { p.ContentDigest = "z" },
+		func(p *admin.StatusPage) { p.Chain = "z" },
 	} {
 		other := same
 		change(&other)
-		require.Error(t, different([]realnet.StatusPage{same, same, other}))
+		require.Error(t, different([]admin.StatusPage{same, same, other}))
 	}
 }
 

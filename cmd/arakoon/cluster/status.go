@@ -7,27 +7,27 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
-	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 )
 
 // askWait is how long a node may take to answer.
 const askWait = 2 * time.Second
 
 // Status asks one node for its status page.
-func (c *Cluster) Status(ctx context.Context, name string) (realnet.StatusPage, error) {
+func (c *Cluster) Status(ctx context.Context, name string) (admin.StatusPage, error) {
 	return c.ask(ctx, name, false)
 }
 
 // Brief asks one node for its status page without the state of its store, which
 // costs the node nothing.
-func (c *Cluster) Brief(ctx context.Context, name string) (realnet.StatusPage, error) {
+func (c *Cluster) Brief(ctx context.Context, name string) (admin.StatusPage, error) {
 	return c.ask(ctx, name, true)
 }
 
-func (c *Cluster) ask(ctx context.Context, name string, brief bool) (realnet.StatusPage, error) {
+func (c *Cluster) ask(ctx context.Context, name string, brief bool) (admin.StatusPage, error) {
 	n := c.Config().Node(name)
 	if n == nil {
-		return realnet.StatusPage{}, fmt.Errorf("no node %s in %s", name, c.Config().File)
+		return admin.StatusPage{}, fmt.Errorf("no node %s in %s", name, c.Config().File)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
@@ -55,10 +55,10 @@ func (c *Cluster) WaitMaster(ctx context.Context) (string, error) {
 
 // WaitEqual waits until all nodes show the same content digest and apply chain
 // at the same instance, and returns one of the pages.
-func (c *Cluster) WaitEqual(ctx context.Context) (realnet.StatusPage, error) {
+func (c *Cluster) WaitEqual(ctx context.Context) (admin.StatusPage, error) {
 	var why error
 	for {
-		var pages []realnet.StatusPage
+		var pages []admin.StatusPage
 		for _, name := range c.Names() {
 			page, err := c.Status(ctx, name)
 			if err != nil {
@@ -73,13 +73,13 @@ func (c *Cluster) WaitEqual(ctx context.Context) (realnet.StatusPage, error) {
 			}
 		}
 		if err := c.pause(ctx, "the nodes' digests did not become equal", why); err != nil {
-			return realnet.StatusPage{}, err
+			return admin.StatusPage{}, err
 		}
 	}
 }
 
 // different says how the pages of nodes differ; nil if they don't.
-func different(pages []realnet.StatusPage) error {
+func different(pages []admin.StatusPage) error {
 	first := pages[0]
 	for _, p := range pages[1:] {
 		// A node with much in memory tells no digest of the content: then the chain of its updates has to do.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
@@ -251,10 +251,10 @@ func (c *Changer) reportWaiting(a *attempt, what string) {
 	}
 }
 
-func (c *Changer) post(ctx context.Context, o *core.Order) (state realnet.OrderState, err error) {
+func (c *Changer) post(ctx context.Context, o *core.Order) (state admin.OrderState, err error) {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout) // a master that hangs will be replaced
 	defer cancel()
-	body, err := adminport.Ask(ctx, c.File.ClusterID, http.MethodPost, c.master, realnet.OrderPath(o))
+	body, err := adminport.Ask(ctx, c.File.ClusterID, http.MethodPost, c.master, admin.OrderPath(o))
 	if err == nil {
 		err = json.Unmarshal(body, &state)
 	}

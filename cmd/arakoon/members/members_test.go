@@ -14,6 +14,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
@@ -87,7 +88,7 @@ func TestDo_AnOrderThatMayHaveBeenTakenIsRepeatedAsSuch(t *testing.T) {
 		case (r.FormValue("repeated") == "true") != (n > 2):
 			http.Error(w, "repeated is wrong", http.StatusConflict)
 		case n == 1:
-			w.Header().Set("Arakoon-Reason", core.ReasonNotMaster.String())
+			w.Header().Set(admin.ReasonHeader, core.ReasonNotMaster.String())
 			http.Error(w, "in other words", http.StatusConflict)
 		case n == 2:
 			panic(http.ErrAbortHandler)

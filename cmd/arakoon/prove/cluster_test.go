@@ -14,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
 // Three nodes in two datacentres, with checkpoints, rolls and collapse all the
@@ -21,13 +22,13 @@ import (
 // update that was acknowledged.
 func TestExamine_HoldsWhatWasAcknowledged(t *testing.T) {
 	dir := t.TempDir()
-	nodes := []realnet.Node{{Name: "a", Datacentre: "east"}, {Name: "b", Datacentre: "east"}, {Name: "c", Datacentre: "west"}}
+	nodes := []peer.Node{{Name: "a", Datacentre: "east"}, {Name: "b", Datacentre: "east"}, {Name: "c", Datacentre: "west"}}
 	peers, clients := make([]net.Listener, len(nodes)), make([]net.Listener, len(nodes))
 	cc := client.Config{Cluster: "ricky"}
 	for i := range nodes {
 		n := &nodes[i]
 		n.IPs = []string{"127.0.0.1"}
-		peers[i], n.PeerPort = listener(t)
+		peers[i], n.MessagingPort = listener(t)
 		clients[i], n.ClientPort = listener(t)
 		cc.Nodes = append(cc.Nodes, client.Node{Name: n.Name, Addresses: []string{clients[i].Addr().String()}})
 	}
@@ -35,7 +36,7 @@ func TestExamine_HoldsWhatWasAcknowledged(t *testing.T) {
 	for i := range nodes {
 		s, err := realnet.Start(realnet.Config{ClusterID: "ricky", Nodes: nodes, Name: nodes[i].Name, Home: filepath.Join(dir, nodes[i].Name),
 			LeasePeriod: time.Second, Rule: core.RuleLocality, PeerListener: peers[i], ClientListener: clients[i],
-			SegmentEntries: 16, CheckpointEntries: 50})
+			TLogMaxEntries: 16, CheckpointEntries: 50})
 		require.NoError(t, err)
 		servers = append(servers, s)
 	}

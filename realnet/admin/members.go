@@ -1,0 +1,114 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/address"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+)
+
+// membership describes the members as this node knows them now.
+func (s *Server) Membership() client.Membership {
+	st := s.backend.Status()
+	return describeMembers(&s.cfg, &st, s.peers.Connected)
+}
+
+// describeMembers is the membership of a status as clients and commands get it.
+func describeMembers(cfg *Config, st *replica.Status, connected func(name string) bool) client.Membership {
+	ms := &st.Members
+	d := client.Membership{Source: st.Name, Master: st.Master, Serving: st.Serving, Members: []client.Member{}, File: describeFile(cfg, ms)}
+	if len(ms.Voters) == 0 {
+		return d
+	}
+	d.Cluster, d.Rule, d.At, d.Epoch = ms.Cluster.String(), st.Protocol.Rule.String(), uint64(ms.At), uint64(ms.Epoch)
+	d.Voters, d.Needed, d.Changing = len(ms.Voters), len(ms.Voters)/2+1, ms.Joining != "" || ms.Change.From != 0
+	all := slices.Concat(ms.Voters, ms.Learners)
+	if in := ms.Change.In; in.Name != "" && !slices.ContainsFunc(all, func(m core.Member) bool { return m.Name == in.Name }) {
+		all = append(all, in)
+	}
+	for i := range all {
+		m := describeMember(cfg, ms, &all[i])
+		without := withoutVote(st, &m, connected)
+		m.Votes, m.Note = without == "", memberNote(st, &m, without)
+		d.Members = append(d.Members, m)
+	}
+	return d
+}
+
+// describeFile describes the node's configuration file. Its voters found a new cluster if all of them
+// start empty. MayFound warns that the existing cluster could go on without them, so that there would
+// be two.
+func describeFile(cfg *Config, ms *core.Membership) client.NodeFile {
+	self, others := cfg.Nodes.Find(cfg.Name), len(ms.Voters)
+	for _, n := range cfg.Nodes {
+		if !n.Learner && ms.Voter(n.Name) != nil {
+			others--
+		}
+	}
+	return client.NodeFile{Cluster: cfg.ClusterIncarnation, Datacentre: self.Datacentre, Witness: self.Witness, MessagingPort: self.MessagingPort,
+		MayFound: cfg.ClusterIncarnation == "" && !self.Learner && others > 0 && 2*others >= len(ms.Voters)}
+}
+
+func describeMember(cfg *Config, ms *core.Membership, m *core.Member) client.Member {
+	a := addressOfMember(cfg, m)
+	d := client.Member{Name: m.Name, Voter: ms.Voter(m.Name) != nil, Datacentre: m.Datacentre, Witness: m.Witness,
+		IPs: a.IPs, ClientPort: a.ClientPort, MessagingPort: a.MessagingPort, AdminPort: a.AdminPort, AdminIP: a.AdminIP}
+	d.Joining = m.Name == ms.Joining || m.Name == ms.Change.In.Name
+	d.Leaving = !d.Joining && (m.Name == ms.Replaces || m.Name == ms.Change.Out)
+	if d.Voter {
+		d.ID, d.Disk = uint64(m.ID), m.Incarnation.String()
+	}
+	return d
+}
+
+// addressOfMember returns a member's address from the log, or else from the file.
+func addressOfMember(cfg *Config, m *core.Member) address.Address {
+	if a, err := address.Parse(m.Address); err == nil && len(a.IPs) > 0 {
+		return a
+	}
+	for _, n := range cfg.Nodes {
+		if n.Name == m.Name {
+			return address.Address{IPs: n.IPs, ClientPort: n.ClientPort, MessagingPort: n.MessagingPort, AdminPort: n.AdminPort, AdminIP: n.AdminIP}
+		}
+	}
+	return address.Address{IPs: []string{}}
+}
+
+// withoutVote says why a member doesn't vote; "" if it does.
+func withoutVote(st *replica.Status, m *client.Member, connected func(name string) bool) string {
+	i := slices.IndexFunc(st.Votes, func(v replica.VoterStatus) bool { return v.Name == m.Name })
+	switch {
+	case !m.Voter:
+		return "learner"
+	case m.Name != st.Name && !connected(m.Name):
+		return "out of reach"
+	case i >= 0 && st.Votes[i].Vote.Lost():
+		return st.Votes[i].Vote.String()
+	}
+	return ""
+}
+
+// memberNote says what is special about a member.
+func memberNote(st *replica.Status, m *client.Member, without string) string {
+	notes := []string{without}
+	switch ms := &st.Members; m.Name {
+	case ms.Change.In.Name:
+		notes = append(notes, fmt.Sprintf("votes from instance %d on", ms.Change.From))
+	case ms.Change.Out:
+		notes = append(notes, fmt.Sprintf("leaves at instance %d", ms.Change.From))
+	case ms.Joining:
+		notes = append(notes, "votes as soon as it is ready", st.Joining[m.Name])
+	case ms.Replaces:
+		notes = append(notes, "leaves when "+ms.Joining+" votes")
+	default:
+		notes = append(notes, st.Joining[m.Name])
+	}
+	if m.Witness {
+		notes = append(notes, "witness")
+	}
+	return strings.Join(slices.DeleteFunc(notes, func(s string) bool { return s == "" }), "; ")
+}

@@ -1,0 +1,53 @@
+package admin
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
+)
+
+func TestParseOrder(t *testing.T) {
+	want := core.Order{Verb: core.VerbReplace, Old: "a", Repeated: true, Node: core.Member{Name: "b", Datacentre: "west", Witness: true, Address: "::1 client=1"}}
+	u, err := url.Parse(OrderPath(&want))
+	require.NoError(t, err)
+	got, err := parseOrder(u.Query())
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+	for _, bad := range [][2]string{{"verb", ""}, {"node", ""}, {"node", "global"}, {"node", "b]"}, {"old", "\n"},
+		{"datacentre", "west\nhome = /"}, {"address", strings.Repeat("a", 256)}} {
+		q := u.Query()
+		q.Set(bad[0], bad[1])
+		_, err := parseOrder(q)
+		require.Error(t, err, "%q", bad)
+	}
+}
+
+func TestDescribeFile_WhichFilesCouldFoundASecondCluster(t *testing.T) {
+	ms := &core.Membership{Voters: []core.Member{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
+	for file, want := range map[string]bool{"abc": false, "abx": false, "axy": true, "a": true} {
+		cfg := &Config{Name: "a"}
+		for _, name := range file {
+			cfg.Nodes = append(cfg.Nodes, peer.Node{Name: string(name)})
+		}
+		require.Equal(t, want, describeFile(cfg, ms).MayFound, file)
+		cfg.ClusterIncarnation = "5a0c91e7"
+		require.False(t, describeFile(cfg, ms).MayFound, file)
+	}
+}
+
+func TestStatusHTML_ShowsAChangeOfMembers(t *testing.T) {
+	st := &replica.Status{Name: "a", Joining: map[string]string{"c": "it copies"}, Members: core.Membership{Joining: "c", Replaces: "b",
+		Voters: []core.Member{{Name: "a"}, {Name: "b"}}, Learners: []core.Member{{Name: "c", Address: "far client=7"}}}}
+	var d statusData
+	d.Membership = describeMembers(&Config{Name: "a", Nodes: []peer.Node{{Name: "a"}}}, st, func(string) bool { return false })
+	require.True(t, d.Membership.Changing && d.Membership.Find("b").Leaving && d.Membership.Find("c").Joining)
+	var page strings.Builder
+	require.NoError(t, statusHTML.Execute(&page, d))
+	require.Regexp(t, `(?s)second cluster.*out of reach; leaves when c votes.*far:7.*it copies`, page.String())
+}

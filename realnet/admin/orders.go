@@ -1,0 +1,160 @@
+package admin
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strconv"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/address"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/service"
+)
+
+// ClusterHeader must carry the cluster's id in every order to the admin port: a
+// page in somebody's browser can't set it for another site, and an order meant
+// for another cluster is refused.
+const ClusterHeader = "Arakoon-Cluster"
+
+// NodeHeader may name the node that a request is meant for. If every node listens on 127.0.0.1 of its
+// own machine, the local node would otherwise answer in place of all others.
+const NodeHeader = "Arakoon-Node"
+
+// ReasonHeader carries the code of a refused order, as core.Reason prints it. Programs branch on
+// it, and never on the body, whose wording may change.
+const ReasonHeader = "Arakoon-Reason"
+
+// requireNode refuses requests that name another node in NodeHeader.
+func (s *Server) requireNode(do http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if name := r.Header.Get(NodeHeader); name != "" && name != s.cfg.Name {
+			http.Error(w, "this is node "+s.cfg.Name, http.StatusMisdirectedRequest)
+			return
+		}
+		do.ServeHTTP(w, r)
+	})
+}
+
+// requireCluster lets an order pass only if it is meant for this cluster.
+func (s *Server) requireCluster(do http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get(ClusterHeader) != s.cfg.ClusterID {
+			http.Error(w, "the header "+ClusterHeader+" must name this cluster", http.StatusForbidden)
+			return
+		}
+		do(w, r)
+	}
+}
+
+// handOver lets this node, if it is master, hand over: ?to=NODE, or to the
+// node that fits best.
+func (s *Server) handOver(w http.ResponseWriter, r *http.Request) {
+	to := r.URL.Query().Get("to")
+	st := s.backend.Status()
+	if to != "" && st.Members.Find(to) == nil && s.cfg.Nodes.Find(to) == nil {
+		http.Error(w, "there is no node "+to, http.StatusBadRequest)
+		return
+	}
+	s.order(w, r, "hand over to "+to, func(done func(error)) {
+		s.backend.HandOver(to, done)
+	})
+}
+
+// locality waives a datacentre, or lets it count again: ?datacentre=D&waived=BOOL.
+func (s *Server) locality(w http.ResponseWriter, r *http.Request) {
+	q := r.URL.Query()
+	dc := q.Get("datacentre")
+	waived, err := strconv.ParseBool(q.Get("waived"))
+	if dc == "" || err != nil {
+		http.Error(w, "datacentre must name one, waived must be true or false", http.StatusBadRequest)
+		return
+	}
+	s.order(w, r, fmt.Sprintf("datacentre %s: waived %v", dc, waived), func(done func(error)) { s.backend.Waive(dc, waived, done) })
+}
+
+// OrderState is the answer to an order that wasn't refused.
+type OrderState struct {
+	APIVersion int    `json:"api_version"`
+	Done       bool   `json:"ok"`
+	Waiting    string `json:"waiting,omitempty"` // for what, if it isn't done: repeat the order
+}
+
+// verbs names the orders about members.
+var verbs = map[core.Verb]string{core.VerbAdd: "add", core.VerbAddLearner: "add-learner", core.VerbPromote: "promote",
+	core.VerbReplace: "replace", core.VerbRemove: "remove"}
+
+// OrderPath is where an order about members is posted to.
+func OrderPath(o *core.Order) string {
+	return "/members?" + url.Values{"verb": {verbs[o.Verb]}, "node": {o.Node.Name}, "old": {o.Old}, "datacentre": {o.Node.Datacentre},
+		"witness": {strconv.FormatBool(o.Node.Witness)}, "address": {o.Node.Address}, "repeated": {strconv.FormatBool(o.Repeated)}}.Encode()
+}
+
+// What the log says of a member ends up in configuration files, so a file must be able to say it.
+var (
+	sectionName = regexp.MustCompile(`^[A-Za-z0-9_:-]{1,255}$`)
+	fileValue   = regexp.MustCompile(`^[!-~]{0,255}$`)
+)
+
+// parseOrder is the reverse of OrderPath.
+func parseOrder(q url.Values) (core.Order, error) {
+	o := core.Order{Old: q.Get("old"), Repeated: q.Get("repeated") == "true",
+		Node: core.Member{Name: q.Get("node"), Datacentre: q.Get("datacentre"), Witness: q.Get("witness") == "true", Address: q.Get("address")}}
+	if !sectionName.MatchString(o.Node.Name) || o.Node.Name == "global" || !fileValue.MatchString(o.Old) || !fileValue.MatchString(o.Node.Datacentre) {
+		return o, errors.New("nodes and datacentres are named as in a configuration file. Next: arakoon member ls")
+	}
+	if _, err := address.Parse(o.Node.Address); err != nil {
+		return o, fmt.Errorf("%w. Next: correct the section of %s", err, o.Node.Name)
+	}
+	for verb, name := range verbs { // at most one fits
+		if name == q.Get("verb") {
+			o.Verb = verb
+			return o, nil
+		}
+	}
+	return o, errors.New("verb must be add, add-learner, promote, replace or remove")
+}
+
+// members takes an order about members, and answers at once how far it is.
+func (s *Server) members(w http.ResponseWriter, r *http.Request) {
+	o, err := parseOrder(r.URL.Query())
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	s.order(w, r, "member "+verbs[o.Verb]+" "+o.Node.Name, func(done func(error)) { s.backend.ChangeMembers(o, done) })
+}
+
+func answerOrder(w http.ResponseWriter, state OrderState) {
+	state.APIVersion = APIVersion
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(state) // an error means that nobody reads it
+}
+
+// order gives an order and tells how it ended: 409 with the reason if it was
+// refused. It is on the record in the node's own log.
+func (s *Server) order(w http.ResponseWriter, r *http.Request, what string, give func(done func(error))) {
+	err := s.backend.Await(r.Context(), give)
+	switch {
+	case err == nil:
+		s.warnings.Warn("order of an operator carried out: "+guard.Cause(what), "from", r.RemoteAddr) // nodes and datacentres are few
+		answerOrder(w, OrderState{Done: true})
+	case errors.As(err, new(*replica.Pending)):
+		s.warnings.Warn("order of an operator under way", "order", what, "from", r.RemoteAddr, "reason", err)
+		answerOrder(w, OrderState{Waiting: err.Error()})
+	case errors.Is(err, service.ErrStopped):
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	case errors.Is(err, replica.ErrBusy):
+		http.Error(w, service.MsgBusy, http.StatusServiceUnavailable)
+	default:
+		s.warnings.Warn("order of an operator refused", "order", what, "from", r.RemoteAddr, "reason", err)
+		if refused, ok := errors.AsType[*replica.Refused](err); ok {
+			w.Header().Set(ReasonHeader, refused.Reason.String())
+		}
+		http.Error(w, err.Error(), http.StatusConflict)
+	}
+}

@@ -1,0 +1,114 @@
+package admin
+
+import (
+	"bytes"
+	"context"
+	"log"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/pprof"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/sync/singleflight"
+
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/service"
+)
+
+// Config is what the admin port needs of the node's configuration.
+type Config struct {
+	ClusterID          string
+	ClusterIncarnation string // as the file has it; may be empty
+	Name               string // of this node; one of Nodes
+	Nodes              peer.Nodes
+	ReadOnly           bool
+	LiveWithin         time.Duration // /livez fails if the loop has not turned for so long
+	Limits             guard.Limits  // with the defaults filled in
+	Log                *slog.Logger
+}
+
+// Server describes one node. After Start it does so over HTTP, and accepts orders there.
+type Server struct {
+	cfg     Config
+	backend Backend
+	peers   *peer.Transport
+	clients *service.Service
+	started time.Time
+	scans   singleflight.Group // concurrent status requests share one scan of the state
+
+	// Set by Start.
+	addr     net.Addr
+	slots    *guard.Admission
+	warnings *guard.Warnings
+	http     http.Server
+	wg       sync.WaitGroup
+
+	profiling sync.Mutex // locked while a profile is taken
+}
+
+// New returns a Server that doesn't listen yet. It only reads from peers and clients.
+func New(cfg Config, backend Backend, peers *peer.Transport, clients *service.Service) *Server {
+	return &Server{cfg: cfg, backend: backend, peers: peers, clients: clients, started: time.Now()}
+}
+
+// Addr returns the address of the admin port, or nil before Start.
+func (s *Server) Addr() net.Addr { return s.addr }
+
+// What a request to the admin port may cost.
+const (
+	maxHeaderBytes = 16 << 10        // bytes
+	maxProfile     = 2 * time.Minute // how long a profile may take
+)
+
+// Start serves the admin port on l, and returns at once.
+func (s *Server) Start(l net.Listener) {
+	s.addr = l.Addr()
+	s.slots = guard.NewAdmission("admin", maxConnections, s.cfg.Log)
+	s.warnings = guard.NewWarnings(s.cfg.Log.With("node", s.cfg.Name))
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /{$}", s.index)
+	mux.HandleFunc("GET /livez", s.livez)
+	mux.HandleFunc("GET /readyz", s.readyz)
+	mux.Handle("GET /metrics", promhttp.HandlerFor(newMetrics(s).registry, promhttp.HandlerOpts{}))
+	mux.HandleFunc("GET /statusz", s.statusz)
+	mux.HandleFunc("POST /handover", s.requireCluster(s.handOver))
+	mux.HandleFunc("POST /locality", s.requireCluster(s.locality))
+	mux.HandleFunc("POST /members", s.requireCluster(s.members))
+	mux.HandleFunc("GET /debug/pprof/", s.profile(pprof.Index))
+	mux.HandleFunc("GET /debug/pprof/profile", s.profile(pprof.Profile))
+	timeout := s.cfg.Limits.HandshakeTimeout()
+	s.http = http.Server{Handler: trackBusy(s.requireNode(mux), timeout), ReadHeaderTimeout: timeout, MaxHeaderBytes: maxHeaderBytes,
+		IdleTimeout: time.Minute, ConnContext: withConnection, ErrorLog: log.New(s, "", 0)}
+	stall := time.Duration(s.cfg.Limits.ClientStallMS) * time.Millisecond
+	s.wg.Go(func() { _ = s.http.Serve(&listener{Listener: l, slots: s.slots, stall: stall}) })
+}
+
+// Write implements io.Writer for what the HTTP server logs.
+func (s *Server) Write(line []byte) (int, error) {
+	s.warnings.Warn("the admin port has trouble", "reason", string(bytes.TrimSpace(line)))
+	return len(line), nil
+}
+
+// profile lets one profile be taken at a time: each slows the node down.
+func (s *Server) profile(take http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if !s.profiling.TryLock() {
+			http.Error(w, "another profile is being taken: try again when it is done", http.StatusServiceUnavailable)
+			return
+		}
+		defer s.profiling.Unlock()
+		ctx, cancel := context.WithTimeout(r.Context(), maxProfile)
+		defer cancel()
+		take(w, r.WithContext(ctx))
+	}
+}
+
+// Close closes the port and its connections. It may be called without Start.
+func (s *Server) Close() {
+	_ = s.http.Close()
+	s.wg.Wait()
+}

@@ -1,0 +1,137 @@
+package admin
+
+import (
+	"bufio"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/meter"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/service"
+)
+
+// follower is the Backend of a healthy node that knows a master and has no state.
+type follower struct{ Backend }
+
+func (follower) Status() replica.Status {
+	return replica.Status{Name: "n0", Role: core.RoleFollower, Master: "n1", Vote: core.VoteCounts,
+		Members: core.Membership{Voters: []core.Member{{Name: "n0"}, {Name: "n1"}}}}
+}
+
+func (follower) Vitals() Vitals {
+	return Vitals{Store: &kvstore.Stats{}, JobTimes: new([replica.JobKinds]meter.Stopwatch)}
+}
+
+func (follower) LocalView() (*kvstore.View, core.Instance) { return nil, 0 }
+
+// adminOf starts the admin port of a follower that has neither peers nor clients.
+func adminOf(t *testing.T, handshakeMS int) *Server {
+	cfg := Config{Name: "n0", Nodes: peer.Nodes{{Name: "n0"}}, Limits: guard.Limits{HandshakeMS: handshakeMS}, Log: slog.New(slog.DiscardHandler)}
+	cfg.Limits.SetDefaults()
+	peers := peer.NewTransport(&peer.Config{Name: cfg.Name, Nodes: cfg.Nodes, Log: cfg.Log}, core.Incarnation{},
+		[]net.Listener{nettest.Listen(t, "127.0.0.1:0")}, nil, nil)
+	clients := service.New(service.Config{Log: cfg.Log}, nil, nil)
+	clients.Start()
+	s := New(cfg, follower{}, peers, clients)
+	s.Start(nettest.Listen(t, "127.0.0.1:0"))
+	t.Cleanup(func() {
+		s.Close()
+		peers.Close()
+		goleak.VerifyNone(t)
+	})
+	return s
+}
+
+// begin sends the beginning of a request to the admin port.
+func begin(t *testing.T, s *Server, text string) net.Conn {
+	conn, err := net.Dial("tcp", s.Addr().String())
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	require.NoError(t, conn.SetDeadline(time.Now().Add(nettest.Patience)))
+	_, err = io.WriteString(conn, text)
+	require.NoError(t, err)
+	return conn
+}
+
+// Limit: connections to the admin port
+func TestAdmin_ReadyzAnswersOnAFullPort(t *testing.T) {
+	s := adminOf(t, guard.DefaultHandshake)
+	var silent []net.Conn
+	for range maxConnections + 5 {
+		silent = append(silent, begin(t, s, "GET /metrics HTTP/1.1\r\nHost: x\r\n"))
+	}
+	code, body := nettest.HTTPGet(t, s.Addr(), "/readyz")
+	require.Equal(t, http.StatusOK, code, body)
+	_, err := silent[0].Read(make([]byte, 1))
+	require.ErrorIs(t, err, io.EOF, "the idlest connection makes way")
+}
+
+func TestAdmin_AnUnfinishedRequestTimesOut(t *testing.T) {
+	s := adminOf(t, 50)
+	for _, text := range []string{"", "GET /", "GET / HTTP/1.1\r\nHost: x\r\n",
+		"POST /handover HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\nslow"} {
+		_, err := io.Copy(io.Discard, begin(t, s, text))
+		require.NoError(t, err, "a client that sent only %q keeps its connection", text)
+	}
+}
+
+// Limit: headers of a request to the admin port
+func TestAdmin_EndlessHeadersAreRefused(t *testing.T) {
+	s := adminOf(t, guard.DefaultHandshake)
+	conn := begin(t, s, "GET / HTTP/1.1\r\nHost: x\r\n"+strings.Repeat("A: "+strings.Repeat("a", 1000)+"\r\n", 2*maxHeaderBytes/1000))
+	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusRequestHeaderFieldsTooLarge, resp.StatusCode)
+	nettest.Eventually(t, "the connection ends", func() bool { return s.slots.Stats().Open == 0 })
+}
+
+// Limit: profiles of the process
+func TestAdmin_OneProfileIsTakenAtATime(t *testing.T) {
+	s := adminOf(t, guard.DefaultHandshake)
+	s.profiling.Lock()
+	code, body := nettest.HTTPGet(t, s.Addr(), "/debug/pprof/profile?seconds=1")
+	require.Equal(t, http.StatusServiceUnavailable, code)
+	require.Contains(t, body, "another profile is being taken")
+	s.profiling.Unlock()
+	code, _ = nettest.HTTPGet(t, s.Addr(), "/debug/pprof/heap")
+	require.Equal(t, http.StatusOK, code)
+}
+
+// Limit: reads of the whole state for status pages
+func TestAdmin_ConcurrentRequestsShareOneScan(t *testing.T) {
+	s := adminOf(t, guard.DefaultHandshake)
+	nettest.Eventually(t, "a page that shows what was being read already", func() bool {
+		release, asked := make(chan struct{}), make(chan StatusPage, 1)
+		reading := s.scans.DoChan("true", func() (any, error) { <-release; return StatusPage{KeyCount: 77}, nil })
+		go func() { asked <- s.StatusPage(true) }()
+		time.Sleep(time.Millisecond)
+		close(release)
+		<-reading
+		return (<-asked).KeyCount == 77
+	})
+}
+
+// TestAdmin_RefusesRequestsForAnotherNode: on machines of their own all nodes listen on 127.0.0.1.
+func TestAdmin_RefusesRequestsForAnotherNode(t *testing.T) {
+	a := &Server{cfg: Config{Name: "n0"}}
+	for name, want := range map[string]int{"": http.StatusOK, "n0": http.StatusOK, "n1": http.StatusMisdirectedRequest} {
+		r, w := httptest.NewRequest(http.MethodGet, "/statusz", http.NoBody), httptest.NewRecorder()
+		r.Header.Set(NodeHeader, name)
+		a.requireNode(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, r)
+		require.Equal(t, want, w.Code, name)
+	}
+}

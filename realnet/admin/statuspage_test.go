@@ -1,0 +1,18 @@
+package admin
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
+)
+
+// Few keys may have long values: a look at the status must not cost seconds.
+func TestStatusPage_ReadsOnlyASmallStoreForItsDigest(t *testing.T) {
+	require.True(t, cheapToScan(maxScan, &kvstore.Stats{ActiveBytes: maxScanBytes}))
+	require.False(t, cheapToScan(maxScan+1, &kvstore.Stats{}))
+	require.False(t, cheapToScan(1, &kvstore.Stats{FrozenBytes: maxScanBytes, ActiveBytes: 1}))
+	require.False(t, cheapToScan(1, &kvstore.Stats{Tree: tree.Stats{Pages: 20_000, FreePages: 3_000}}))
+}

@@ -1,0 +1,46 @@
+package admin
+
+import (
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+)
+
+// Nobody is sent to a new cluster while nodes that are only out of reach can bring the
+// majority back.
+func TestVotes_SayWhatBringsTheMajorityBack(t *testing.T) {
+	lost := "Next: take the data into a new cluster"
+	missing := "Next: bring back those that are missing"
+	for _, c := range []struct {
+		n1, n2    core.Vote
+		connected bool
+		next      string
+	}{
+		{core.VoteCounts, core.VoteCounts, false, missing},
+		{core.VoteNewDisk, core.VoteCounts, false, missing},
+		{core.VoteNewDisk, core.VoteDamaged, true, missing},
+		{core.VoteNewDisk, core.VoteNewDisk, true, lost},
+		{core.VoteNewDisk, core.VoteNewDisk, false, lost},
+		{core.VoteNewDisk, core.VoteCounts, true, "one more failure stops updates"},
+	} {
+		st := &replica.Status{}
+		st.Name = "n0"
+		st.Votes = []replica.VoterStatus{{Name: "n0", Vote: core.VoteCounts}, {Name: "n1", Vote: c.n1}, {Name: "n2", Vote: c.n2}}
+		require.Contains(t, countVotes(st, func(string) bool { return c.connected }).String(), c.next, "%+v", c)
+	}
+}
+
+// The page that a lost majority is sent to has that section.
+func TestVotes_NameASectionThatExists(t *testing.T) {
+	page, err := os.ReadFile("../../docs/operations.md")
+	require.NoError(t, err)
+	text := votes{All: 3, Left: 1, Needed: 2}.String()
+	section := regexp.MustCompile(`see "(.+)" in docs/operations.md`).FindStringSubmatch(text)
+	require.Len(t, section, 2, text)
+	require.Contains(t, string(page), "\n## "+section[1]+"\n")
+}

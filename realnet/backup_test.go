@@ -1,0 +1,90 @@
+package realnet
+
+import (
+	"io"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/service"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+)
+
+// Limit: backups under way on a node
+func TestBackups_TakeTurns(t *testing.T) {
+	b := newBackups(simdisk.NewMem(1 << 40))
+	for range maxBackups {
+		require.NoError(t, b.begin(nil, nettest.Patience))
+	}
+	require.ErrorIs(t, b.begin(nil, time.Millisecond), errManyBackups)
+	gone := make(chan struct{})
+	close(gone)
+	require.ErrorIs(t, b.begin(gone, nettest.Patience), service.ErrStopped, "a client that has gone doesn't wait")
+	next := make(chan error)
+	go func() { next <- b.begin(nil, nettest.Patience) }()
+	b.end()
+	require.NoError(t, <-next)
+}
+
+// Limit: room that all backups leave free
+func TestBackups_LeaveRoomTogether(t *testing.T) {
+	d := simdisk.NewMem(1 << 40)
+	b := newBackups(d)
+	d.SetCapacity(100 << 20)
+	require.NoError(t, b.begin(nil, nettest.Patience))
+	require.NoError(t, b.checkSpace(50<<20), "a small disk is left half of what was free")
+	f, err := d.Create("copy")
+	require.NoError(t, err)
+	_, err = f.WriteAt(make([]byte, 40<<20), 0)
+	require.NoError(t, err)
+	require.NoError(t, b.begin(nil, nettest.Patience))
+	require.NoError(t, b.checkSpace(10<<20))
+	require.ErrorContains(t, b.checkSpace(11<<20), "60 MiB are free, the copy takes 11, and 50 must stay free",
+		"a second copy must not take half of what the first one left")
+	b.end()
+	b.end()
+	require.NoError(t, b.checkSpace(30<<20), "all are gone: it counts anew")
+}
+
+// Limit: what a client takes of its backup while another one waits
+func TestBackups_ASlowClientHoldsUpNobody(t *testing.T) {
+	b := newBackups(simdisk.NewMem(1 << 40))
+	began := time.Now().Add(-2 * backupGrace)
+	enough := int64(3 * backupGrace.Seconds() * minBackupRate)
+	require.False(t, b.tooSlow(0, began), "nobody waits")
+	b.waiting.Store(1)
+	require.True(t, b.tooSlow(enough/3, began))
+	require.False(t, b.tooSlow(enough, began))
+	require.False(t, b.tooSlow(0, time.Now()), "it has just begun")
+}
+
+// A copy is there for as long as it is read, and one whose client has gone never stays.
+func TestBackup_LeavesNothingBehind(t *testing.T) {
+	tr := newTrio(t, 3, nil)
+	tr.write(0, 300)
+	slave := tr.servers[(tr.master()+1)%3]
+	for i := range 2 * maxBackups {
+		p := nettest.Connect(t, slave.ClientAddrs()[0])
+		p.Send(wire.AppendCommand(nil, wire.OpGetDB))
+		reply := p.Receive(wire.OpGetDB)
+		require.Nil(t, reply.Err)
+		if i%2 == 0 {
+			_, err := io.CopyN(io.Discard, p.Reader, reply.Count)
+			require.NoError(t, err)
+		}
+		require.NoError(t, p.Close())
+	}
+	nettest.Eventually(t, "no copy is left", func() bool {
+		names, err := slave.storeDisk.List(".")
+		require.NoError(t, err)
+		for _, name := range names {
+			if len(name) > len(slave.cfg.StoreFile) && name[:len(slave.cfg.StoreFile)] == slave.cfg.StoreFile {
+				return false
+			}
+		}
+		return len(slave.backups.slots) == 0
+	})
+}

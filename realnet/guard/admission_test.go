@@ -1,0 +1,84 @@
+package guard
+
+import (
+	"log/slog"
+	"net"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// visitors are connections to a port with few places; the test says how long each has been idle.
+type visitors struct {
+	t    *testing.T
+	a    *Admission
+	left []string // those that had to make way, in this order
+}
+
+func (v *visitors) enter(name, address string, idle int64) (*Slot, bool) {
+	p := &Slot{}
+	in := v.a.Acquire(p, &net.TCPAddr{IP: net.ParseIP(address)}, func() { v.left = append(v.left, name) })
+	p.idleSince.Store(idle)
+	return p, in
+}
+
+func TestAdmission_EvictsFromTheLargestOrigin(t *testing.T) {
+	v := &visitors{t: t, a: NewAdmission("test", 4, slog.New(slog.DiscardHandler))}
+	v.enter("few", "10.0.0.1", 1)
+	v.enter("busy", "10.0.0.2", busy)
+	v.enter("idle", "10.0.0.2", 7)
+	v.enter("idler", "10.0.0.2", 5)
+	require.Empty(t, v.left, "nobody goes while places are free")
+	for _, next := range []struct{ from, loser string }{
+		{"10.0.0.1", "idler"}, // 10.0.0.2 held most
+		{"10.0.0.3", "few"},   // two held as many: the longest idle of both
+		{"10.0.0.3", "idle"},
+		{"10.0.0.4", "busy 10.0.0.3"}, // an address that holds less gets in, also if no other is idle
+	} {
+		_, in := v.enter("busy "+next.from, next.from, busy)
+		require.True(t, in)
+		require.Equal(t, next.loser, v.left[len(v.left)-1], "for one from %s, after %q", next.from, v.left)
+		require.Equal(t, 4, v.a.Stats().Open)
+	}
+	_, in := v.enter("late", "10.0.0.4", 9)
+	require.False(t, in, "a request under way is not given up for another one of the same address")
+	page := v.a.Stats()
+	page.TopOrigin = "" // four hold as many
+	require.Equal(t, PortStats{Open: 4, Slots: 4, TopOriginOpen: 1, Displaced: 4, Refused: 1}, page)
+}
+
+func TestAdmission_ManyAddressesDontPushOutAClientWithAFewConnections(t *testing.T) {
+	v := &visitors{t: t, a: NewAdmission("test", 4*fewSlotsDivisor, slog.New(slog.DiscardHandler))}
+	for range 4 {
+		v.enter("client", "10.0.0.1", busy)
+	}
+	for i := range 10 * fewSlotsDivisor {
+		_, in := v.enter("stranger", net.IPv4(10, 1, byte(i>>8), byte(i)).String(), int64(i))
+		require.True(t, in)
+	}
+	require.NotContains(t, v.left, "client")
+	require.True(t, slices.Contains(v.left, "stranger"))
+}
+
+func TestAdmission_OneMachineIsOneOrigin(t *testing.T) {
+	a := NewAdmission("test", 9, slog.New(slog.DiscardHandler))
+	for _, ip := range []string{"2001:db8::1", "2001:db8::2:3", "2001:db8:0:1::1", "::1", "10.0.0.1", "::ffff:10.0.0.1"} {
+		require.True(t, a.Acquire(&Slot{}, &net.TCPAddr{IP: net.ParseIP(ip)}, func() {}))
+	}
+	held := map[string]int{}
+	for holder, n := range a.origins {
+		held[originName(holder)] = n.slots
+	}
+	require.Equal(t, map[string]int{"2001:db8::/64": 2, "2001:db8:0:1::/64": 1, "::1": 1, "10.0.0.1": 2}, held)
+}
+
+func TestAdmission_LeavingTwiceCountsOnce(t *testing.T) {
+	v := &visitors{t: t, a: NewAdmission("test", 1, slog.New(slog.DiscardHandler))}
+	first, _ := v.enter("first", "10.0.0.1", 1)
+	second, _ := v.enter("second", "10.0.0.1", 2)
+	first.Release() // it had to make way already
+	require.Equal(t, 1, v.a.Stats().Open)
+	second.Release()
+	require.Empty(t, v.a.origins)
+}

@@ -1,0 +1,36 @@
+package realnet
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+)
+
+// A node that was away lacks 700 instances of a megabyte each. It is behind from the moment in
+// which it hears of them until the rest takes it no time, and a node that keeps up never is.
+func TestLagTracker_BehindUntilItAppliesQuickly(t *testing.T) {
+	var p lagTracker
+	now := core.Instant(0)
+	look := func(master string, heard, applied core.Instance) bool {
+		now = now.Add(100 * time.Millisecond)
+		p.observe(now, &replica.Status{Master: master, Heard: heard, Applied: applied})
+		return p.behind
+	}
+	require.True(t, look("", 20, 20), "nobody tells it how far the others are")
+	for done := core.Instance(20); done < 700; done += 10 {
+		require.True(t, look("n1", 700+done/10, done), "at %d", done)
+	}
+	require.True(t, look("n1", 780, 770), "it has taken long until now")
+	require.False(t, look("n1", 790, 780))
+	for heard := core.Instance(800); heard < 100_000; heard += 1000 {
+		require.False(t, look("n1", heard, heard-1000), "under way, under load")
+	}
+	for range 25 {
+		look("n1", 200_000, 100_000)
+	}
+	require.True(t, look("n1", 200_000, 100_000), "it stands still")
+}

@@ -1,0 +1,6 @@
+// Package meter measures the durations of requests and jobs for the admin port.
+//
+//	job --> Stopwatch --> Histogram <-- request
+//
+// Reading order: histogram, stopwatch.
+package meter

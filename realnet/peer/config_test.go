@@ -1,0 +1,20 @@
+package peer
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestNode_ListensBehindAName: a machine may know its own name by an address that nobody
+// else can reach.
+func TestNode_ListensBehindAName(t *testing.T) {
+	for _, c := range []struct{ ips, want []string }{
+		{[]string{"10.0.0.1", "fe80::1"}, []string{"10.0.0.1:7", "[fe80::1]:7"}},
+		{[]string{"localhost"}, []string{"localhost:7"}},
+		{[]string{"n0.example.org"}, []string{":7"}},
+		{[]string{"10.0.0.1", "n0.example.org"}, []string{":7"}},
+	} {
+		require.Equal(t, c.want, (&Node{IPs: c.ips}).ListenAddresses(7))
+	}
+}

@@ -1,0 +1,178 @@
+package peer
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/handshake"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+)
+
+// oneEndpoint is n0, to which the test speaks in the name of n1.
+func oneEndpoint(t *testing.T) *endpoint {
+	t.Helper()
+	return endpoints(t, 1, func(_ int, c *Config) {
+		c.Nodes = append(c.Nodes, Node{Name: "n1", IPs: []string{"127.0.0.1"}, MessagingPort: 1})
+	})[0]
+}
+
+// connectAs shakes hands with an endpoint in the name of n1.
+func connectAs(t *testing.T, e *endpoint) net.Conn {
+	t.Helper()
+	conn := dialRaw(t, e)
+	_, err := conn.Write(handshake.AppendHello(nil, hello(2, 2, "ricky", "n1", "n0")))
+	require.NoError(t, err)
+	msg, _, err := handshake.Read(conn)
+	require.NoError(t, err)
+	version, reason, err := handshake.DecodeWelcome(msg)
+	require.NoError(t, err)
+	require.NotZero(t, version, reason)
+	return conn
+}
+
+func say(t *testing.T, conn net.Conn, envs ...core.Envelope) {
+	t.Helper()
+	var msgs [][]byte
+	for i := range envs {
+		msgs = append(msgs, core.AppendEnvelope(nil, &envs[i]))
+	}
+	_, err := conn.Write(frameOf(2, msgs...))
+	require.NoError(t, err)
+}
+
+// A stranger who knows the names can shake hands as often as he likes: the peer's own connection
+// goes on, so the nodes don't lose each other.
+func TestIncoming_AHandshakeEndsNobodysConnection(t *testing.T) {
+	e := oneEndpoint(t)
+	peer := connectAs(t, e)
+	for i := range core.Instance(50) {
+		connectAs(t, e)
+		say(t, peer, chosen(1, 0, i))
+		nettest.Eventually(t, "delivery on the old connection", func() bool { return len(e.received()) == int(i)+1 })
+	}
+}
+
+// A connection that names no present incarnation may introduce itself, and costs little.
+func TestIncoming_UnprovenConnectionsAreThrottled(t *testing.T) {
+	e := oneEndpoint(t)
+	conn := connectAs(t, e)
+	flood := make([]core.Envelope, 500)
+	for i := range flood {
+		flood[i] = core.Envelope{From: 1, To: 0, Msg: &core.Probe{Life: 1}}
+	}
+	for range unprovenAtOnce {
+		say(t, conn, flood...)
+	}
+	long := core.Envelope{From: 1, To: 0, Msg: &core.Accept{Values: []core.Value{make(core.Value, 8<<20)}}}
+	say(t, conn, long)
+	say(t, conn, chosen(1, 0, 1), long)
+	nettest.Eventually(t, "the message that names the incarnation", func() bool {
+		got := e.received()
+		return len(got) > 0 && got[len(got)-1].Msg.Kind() == core.KindAccept
+	})
+	require.Len(t, e.received(), unprovenAtOnce*unprovenMessages+2)
+}
+
+// However many connections strangers make, a node is busy with them now and then, and hears its peers.
+//
+// Limit: what connections to the messaging port say that haven't shown yet that they are a peer's
+func TestIncoming_StrangersTakeTurns(t *testing.T) {
+	e := oneEndpoint(t)
+	e.unprovenTurns <- struct{}{} // another one's
+	stranger, peer := connectAs(t, e), connectAs(t, e)
+	say(t, stranger, core.Envelope{From: 1, To: 0, Msg: &core.Probe{Life: 1}})
+	say(t, peer, chosen(1, 0, 1))
+	nettest.Eventually(t, "delivery of the peer's message", func() bool { return len(e.received()) == 1 })
+	time.Sleep(20 * time.Millisecond) // none can come: not too short on a busy machine
+	require.Len(t, e.received(), 1)
+	<-e.unprovenTurns
+	nettest.Eventually(t, "delivery of the stranger's", func() bool { return len(e.received()) == 2 })
+}
+
+func TestIncoming_TwoProcessesInOneNameAreLogged(t *testing.T) {
+	e := oneEndpoint(t)
+	older, younger := connectAs(t, e), connectAs(t, e)
+	say(t, older, chosen(1, 0, 1))
+	nettest.Eventually(t, "delivery", func() bool { return len(e.received()) == 1 })
+	say(t, younger, chosen(1, 0, 2))
+	nettest.Eventually(t, "delivery", func() bool { return len(e.received()) == 2 })
+	require.Empty(t, e.Peer("n1").duplicates(), "a peer that has made a new connection is no second process")
+
+	e.Transport.mu.Lock()
+	for in := range e.incoming { // as if that had been long ago
+		in.firstMessageAt.Add(-int64(2 * duplicateAfter))
+	}
+	e.Transport.mu.Unlock()
+	want := `msg="two processes say that they are n1" peer=n1 addresses="` + older.LocalAddr().String() + " and " + younger.LocalAddr().String()
+	nettest.Eventually(t, want, func() bool { return strings.Contains(e.logs.String(), want) })
+	_ = younger.Close()
+	nettest.Eventually(t, "one is left", func() bool { return e.Peer("n1").duplicates() == "" })
+}
+
+// A peer shows at once that it is one, also if it has nothing to say: strangers don't take its
+// place.
+func TestIncoming_APeerWithNothingToSayIsKnown(t *testing.T) {
+	es := endpoints(t, 2, nil)
+	nettest.Eventually(t, "connection", func() bool { return es[1].Peer("n0").Connected() })
+	es[1].Send([]core.Envelope{chosen(1, 0, 1)})
+	nettest.Eventually(t, "delivery", func() bool { return len(es[0].received()) == 1 })
+	known := func() (n int) {
+		es[0].Transport.mu.Lock()
+		defer es[0].Transport.mu.Unlock()
+		for in := range es[0].incoming {
+			if in.slot.Busy() {
+				n++
+			}
+		}
+		return n
+	}
+	require.Equal(t, 1, known())
+	es[0].Transport.mu.Lock()
+	for in := range es[0].incoming {
+		_ = in.conn.Close()
+	}
+	es[0].Transport.mu.Unlock()
+	nettest.Eventually(t, "the loss is noticed", func() bool { return known() == 0 })
+	nettest.Eventually(t, "the next connection is known, too", func() bool { return known() == 1 })
+}
+
+// Whatever strangers send, from however many ports and in whatever names, they can't fill the
+// log: each kind of refusal is one line.
+//
+// Limit: lines of a node's log about what strangers and peers do wrong
+func TestTransport_StrangersCannotFillTheLog(t *testing.T) {
+	es := endpoints(t, 1, func(_ int, c *Config) {
+		c.Nodes = append(c.Nodes, Node{Name: "n1", IPs: []string{"127.0.0.1"}, MessagingPort: 1})
+	})
+	e := es[0]
+	const rounds = 30
+	for i := range rounds {
+		name := fmt.Sprint("x", i)
+		for _, bytes := range [][]byte{
+			[]byte(fmt.Sprintf("%04d and more", i)),
+			[]byte("GET /" + name),
+			[]byte("ARGP" + "\xff\xff\xff\xff12345678"),
+			handshake.AppendHello(nil, hello(2, 2, name, "n1", "n0")),
+			handshake.AppendHello(nil, hello(2, 2, "ricky", name, "n0")),
+			handshake.AppendHello(nil, hello(2, 2, "ricky", "n1", name)),
+			handshake.AppendHello(nil, hello(byte(100+i), 200, "ricky", "n1", "n0")),
+			append(handshake.AppendHello(nil, hello(2, 2, "ricky", "n1", "n0")), frameOf(2, []byte(name))...),
+		} {
+			conn := dialRaw(t, e)
+			_, err := conn.Write(bytes)
+			require.NoError(t, err)
+			_ = conn.Close()
+		}
+	}
+	nettest.Eventually(t, "all of them have been judged", func() bool {
+		st := &e.stats
+		return st.badHandshake.Load()+st.foreign.Load()+st.refused.Load()+st.badMessage.Load() == 8*rounds
+	})
+	require.LessOrEqual(t, strings.Count(e.logs.String(), "level=WARN"), 12, "%s", e.logs)
+}

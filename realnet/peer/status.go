@@ -1,0 +1,128 @@
+package peer
+
+import (
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/frame"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+)
+
+// Connected reports whether messages can be sent to the named node.
+func (t *Transport) Connected(name string) bool {
+	p := t.Peer(name)
+	return p != nil && p.Connected()
+}
+
+// PortStats describes the connections to the messaging port.
+func (t *Transport) PortStats() guard.PortStats { return t.slots.Stats() }
+
+// transportStats count since the start.
+type transportStats struct {
+	framesIn, framesOut, bytesIn, bytesOut atomic.Uint64
+	messagesIn, messagesOut, dropped       atomic.Uint64
+	badLength, badCRC, badVersion          atomic.Uint64
+	badMessage, badAddress                 atomic.Uint64
+	badHandshake, refused, foreign         atomic.Uint64
+}
+
+// Counters returns the counts of traffic and errors since the start, by name.
+func (t *Transport) Counters() map[string]uint64 {
+	s := &t.stats
+	return map[string]uint64{
+		"frames_in": s.framesIn.Load(), "frames_out": s.framesOut.Load(),
+		"bytes_in": s.bytesIn.Load(), "bytes_out": s.bytesOut.Load(),
+		"messages_in": s.messagesIn.Load(), "messages_out": s.messagesOut.Load(),
+		"dropped": s.dropped.Load(), "bad_length": s.badLength.Load(), "bad_crc": s.badCRC.Load(),
+		"bad_version": s.badVersion.Load(), "bad_message": s.badMessage.Load(),
+		"bad_address": s.badAddress.Load(), "bad_handshake": s.badHandshake.Load(),
+		"refused": s.refused.Load(), "foreign_protocol": s.foreign.Load(),
+	}
+}
+
+// countFrameError counts an error that malformed bytes caused. It returns false for other errors, such
+// as the end of the connection.
+func (s *transportStats) countFrameError(err error) bool {
+	for _, c := range []struct {
+		err   error
+		count *atomic.Uint64
+	}{
+		{frame.ErrLength, &s.badLength}, {frame.ErrCRC, &s.badCRC}, {frame.ErrVersion, &s.badVersion},
+		{frame.ErrMessage, &s.badMessage}, {core.ErrEnvelope, &s.badMessage}, {frame.ErrAddress, &s.badAddress},
+	} {
+		if errors.Is(err, c.err) {
+			c.count.Add(1)
+			return true
+		}
+	}
+	return false
+}
+
+// Name returns the peer's node name.
+func (p *Peer) Name() string { return p.name }
+
+// Expected reports whether the peer should be running: it is a member, a founder, or a learner of the file.
+func (p *Peer) Expected() bool { return p.expected.Load() }
+
+// Dialled returns the address of the outgoing connection, or "" if there is none.
+func (p *Peer) Dialled() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.link == nil {
+		return ""
+	}
+	return p.link.Dialled
+}
+
+// Outdated returns why the peer has refused this build as too old, or "" if it hasn't.
+func (p *Peer) Outdated() string {
+	if why := p.outdated.Load(); why != nil {
+		return *why
+	}
+	return ""
+}
+
+// DuplicateWarning returns a sentence for operators if two processes use the peer's name, else "".
+func (p *Peer) DuplicateWarning() string {
+	if both := p.duplicates(); both != "" {
+		return fmt.Sprintf("%s: %s", p.duplicateCause, both)
+	}
+	return ""
+}
+
+// Connected reports whether messages have somewhere to go.
+func (p *Peer) Connected() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.conn != nil
+}
+
+// RoundTrip is how long a packet to the peer and its confirmation take; false if nobody knows.
+func (p *Peer) RoundTrip() (d time.Duration, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.conn == nil || p.raw == nil {
+		return 0, false
+	}
+	err := p.raw.Control(func(fd uintptr) {
+		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+			d = time.Duration(info.Rtt) * time.Microsecond
+		}
+	})
+	return d, err == nil && d > 0
+}
+
+// LastRefusal returns why the peer doesn't let this node in; nil if it does, or hasn't said.
+func (p *Peer) LastRefusal() *Refusal {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.refusal == nil || time.Since(p.refusal.receivedAt) > refusalLasts {
+		return nil
+	}
+	return p.refusal
+}

@@ -1,0 +1,48 @@
+package peer
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/handshake"
+)
+
+// greeted says hello and returns what it is told.
+func greeted(t *testing.T, e *endpoint, h handshake.Hello) (version byte, reason string, read func([]byte) (int, error), write func([]byte) (int, error)) {
+	t.Helper()
+	conn := dialRaw(t, e)
+	_, err := conn.Write(handshake.AppendHello(nil, h))
+	require.NoError(t, err)
+	msg, _, err := handshake.Read(conn)
+	require.NoError(t, err)
+	version, reason, err = handshake.DecodeWelcome(msg)
+	require.NoError(t, err)
+	return version, reason, conn.Read, conn.Write
+}
+
+// A peer of an older build is welcome until the cluster has gone on; then it hears what
+// to do, also one that was connected.
+func TestTransport_AnOldBuildIsWelcomeUntilTheClusterGoesOn(t *testing.T) {
+	es := endpoints(t, 1, func(_ int, c *Config) {
+		c.Nodes = append(c.Nodes, Node{Name: "n1", IPs: []string{"127.0.0.1"}, MessagingPort: 1})
+	})
+	old := hello(core.OldestVersion, core.OldestVersion, "ricky", "n1", "n0")
+	version, _, read, write := greeted(t, es[0], old)
+	require.Equal(t, core.OldestVersion, version)
+
+	es[0].version.advance(core.Version, 17)
+	e := core.Envelope{From: 1, To: 0, Msg: &core.Chosen{Commit: 1}}
+	_, err := write(frameOf(core.OldestVersion, core.AppendEnvelope(nil, &e)))
+	require.NoError(t, err)
+	_, err = read(make([]byte, 1))
+	require.Error(t, err, "the connection of the old build stays open")
+	require.Empty(t, es[0].received())
+
+	version, reason, _, _ := greeted(t, es[0], old)
+	require.Zero(t, version)
+	require.Equal(t, outdatedPrefix+(&core.NewerError{Cluster: core.Version, Since: 17, Speaks: core.OldestVersion}).Error(), reason)
+	_, reason, _, _ = greeted(t, es[0], hello(core.Version+1, core.Version+2, "ricky", "n1", "n0"))
+	require.Contains(t, reason, "replace builds one version at a time")
+}

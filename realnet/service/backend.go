@@ -1,0 +1,48 @@
+package service
+
+import (
+	"errors"
+	"io"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+)
+
+// Backend is the node as the service sees it. Any goroutine may call its methods.
+type Backend interface {
+	// Submit queues all of the calls for the node's loop, or none: replica.ErrBusy, ErrStopped.
+	// The loop calls HandTo on each, and returns the answers through DeliverAnswers.
+	Submit(calls []*Call) error
+	// Admit returns why an update may never be executed, or nil.
+	Admit(update []byte) error
+	// Reads returns the published view and its lease, for reads that bypass the loop.
+	Reads() *replica.ReadView
+	// Clock reads the clock by which leases end.
+	Clock() core.Instant
+	// Status returns the newest published status, which may be some milliseconds old.
+	Status() replica.Status
+
+	Maintainer
+}
+
+// Maintainer carries out Arakoon's maintenance commands. The callbacks run on the loop's
+// goroutine, so they must not block.
+type Maintainer interface {
+	// DropMaster makes a master hand over or step down.
+	DropMaster(done func(error))
+	// Checkpoint writes the applied state to the store's pages.
+	Checkpoint(done func(error))
+	// Collapse shortens the log to keep files. The first call of step announces the number of steps.
+	Collapse(keep int, step func(replica.Progress), done func(error))
+	// Backup returns a copy of the store. It gives up when cancel is closed.
+	Backup(cancel <-chan struct{}) (size int64, from io.ReadCloser, err error)
+}
+
+// ErrStopped is the answer to calls and orders that arrive after the node has stopped.
+var ErrStopped = errors.New("the server has stopped")
+
+// AwaitsReelection reports whether a master is being re-elected after a change of voters. Its clients
+// wait meanwhile, and are not sent elsewhere.
+func AwaitsReelection(st *replica.Status) bool {
+	return st.Takes && !st.Serving && st.Members.Epoch != 0 && st.Commit <= st.Members.Epoch
+}

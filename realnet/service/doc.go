@@ -1,0 +1,25 @@
+// Package service serves Arakoon's client protocol (package wire) for one node, which it knows as
+// a Backend. Each connection is a session with a reader goroutine and, from its first update on,
+// a writer goroutine.
+//
+//	socket --> reader --updates--> fair queue --> Backend.Submit --> loop: Call.HandTo
+//	             |                                                     |
+//	             | reads: evaluated on a view from Backend.Reads       | chosen, applied
+//	socket <-----+                                                     v
+//	socket <-- writer <---------------------------------------- DeliverAnswers
+//
+// The reader writes to the socket only when all earlier updates are answered, so answers keep the
+// order of their requests. Views are reference-counted and pin pages of the store; the reader
+// releases them before it writes.
+//
+// # Reading order
+//
+//	backend, service, session    the node, the port, one connection
+//	reader, requests             from bytes to a submitted update
+//	call, writer                 through the loop and back to the socket
+//	reads                        consistent and dirty reads
+//	commands, maintenance        PING, WHO_MASTER and the like; collapse and backup
+//	budget, quota                memory for requests and answers
+//	fairqueue, longreads         a fair share of the node for each connection
+//	counters, statistics         STATISTICS and the figures for metrics
+package service

@@ -1,0 +1,171 @@
+package service
+
+import (
+	"errors"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+)
+
+// maxReadBatch is how many reads are served together. Each takes more memory than the bytes that
+// asked for it.
+const maxReadBatch = 256
+
+// handle dispatches one request. Consecutive updates are batched, and so are consecutive reads; a
+// request of another kind first finishes the open batch, which keeps the order.
+func (s *session) handle(r *wire.Request) bool {
+	switch {
+	case s.forOperators && (r.Update != nil || r.Query != nil):
+		return s.fail(command.CodeMaxConnections, wire.MsgTooMany)
+	case r.Update != nil:
+		return s.serveReads() && s.flush() && s.queueUpdate(r)
+	case r.Query != nil:
+		s.reads = append(s.reads, *r)
+		return s.submitUpdates() && (len(s.reads) < maxReadBatch || s.serveReads())
+	default:
+		return s.submitUpdates() && s.serveReads() && s.waitIdle() && s.handleCommand(r)
+	}
+}
+
+// queueUpdate adds an update to the batch, or refuses it. The checks have Arakoon's order: the value's
+// size and the user function's name, the master, the update's size.
+func (s *session) queueUpdate(r *wire.Request) bool {
+	if err := s.service.cfg.Functions.Check(r.Update); err != nil {
+		return s.failWith(err)
+	}
+	limit := command.DefaultLimits().Check(r.Update)
+	if code := codeOf(limit); code == command.CodeUnknownFailure {
+		return s.failWith(limit)
+	}
+	if s.service.cfg.ReadOnly {
+		return s.fail(command.CodeReadOnly, s.service.cfg.Name)
+	}
+	if name, ok := s.service.checkMaster(); !ok {
+		return s.fail(command.CodeNotMaster, name)
+	}
+	if limit != nil {
+		return s.failWith(limit)
+	}
+	c := &Call{Update: command.Encode(r.Update), session: s, op: r.Op, valueBytes: valueBytes(r.Update), receivedAt: time.Now(), mayClose: command.MayClose(r.Update)}
+	c.cost = len(c.Update) + stepCost*(1+command.Steps(r.Update))
+	r.Update = nil // decoded it takes much more, and what follows may wait
+	c.refusal = s.service.backend.Admit(c.Update)
+	if !s.canQueue(len(c.Update)) && (!s.submitUpdates() || !s.wait(func() bool { return s.canQueueLocked(len(c.Update)) })) {
+		return false
+	}
+	s.batch = append(s.batch, c)
+	s.batchBytes += len(c.Update)
+	return !c.mayClose || s.submitUpdates()
+}
+
+// canQueue reports whether the connection may queue an update of so many bytes behind the
+// batch now.
+func (s *session) canQueue(bytes int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.canQueueLocked(bytes)
+}
+
+// canQueueLocked is canQueue for a caller that holds mu. A single update always fits.
+func (s *session) canQueueLocked(bytes int) bool {
+	l := &s.service.cfg.Limits
+	requests := s.queued + len(s.batch)
+	return requests == 0 || requests < l.ConnRequests && s.queuedBytes+s.batchBytes+bytes <= l.ConnBytes
+}
+
+// submitUpdates hands the updates gathered so far to the loop. False: the connection
+// has ended.
+func (s *session) submitUpdates() bool {
+	if len(s.batch) == 0 {
+		return true
+	}
+	if !s.writerStarted {
+		s.writerStarted = true
+		s.service.wg.Go(s.writeLoop)
+	}
+	if !s.wait(func() bool { return s.pipeline.MayBegin(false) }) {
+		return false
+	}
+	s.mu.Lock()
+	for _, c := range s.batch {
+		c.position = s.pipeline.Begin(c, c.mayClose)
+	}
+	s.queued += len(s.batch)
+	s.queuedBytes += s.batchBytes
+	s.mu.Unlock()
+	batch := s.batch
+	s.batch, s.batchBytes = nil, 0
+	err := s.waitTurn(batch)
+	if err == nil {
+		err = s.service.backend.Submit(batch)
+	}
+	if err != nil {
+		s.reject(batch, err)
+		return s.waitIdle() // the refusal ends the connection: nothing behind it may be submitted
+	}
+	return true
+}
+
+// reject answers calls that could not be queued.
+func (s *session) reject(batch []*Call, err error) {
+	if errors.Is(err, ErrStopped) {
+		s.kill()
+		return
+	}
+	s.mu.Lock()
+	for _, c := range batch {
+		s.settleLocked(c, replica.Answer{Err: err})
+	}
+	s.mu.Unlock()
+	s.wakeWriter()
+}
+
+// valueBytes is the size of the value that SET counts in the statistics.
+func valueBytes(u command.Update) int {
+	if set, ok := u.(command.Set); ok {
+		return len(set.Value)
+	}
+	return 0
+}
+
+func codeOf(err error) command.Code {
+	var e *command.Error
+	if errors.As(err, &e) {
+		return e.Code
+	}
+	return command.CodeOK
+}
+
+func (s *session) failWith(err error) bool {
+	var e *command.Error
+	if !errors.As(err, &e) {
+		e = &command.Error{Code: command.CodeUnknownFailure, Message: err.Error()}
+	}
+	return s.fail(e.Code, e.Message)
+}
+
+// checkMaster reports whether this node accepts updates and consistent reads. If not, it returns the
+// master's name.
+func (v *Service) checkMaster() (name string, ok bool) {
+	if v.cfg.Singleton() {
+		return "", true
+	}
+	st := v.backend.Status()
+	switch {
+	case st.Role == core.RoleMaster || st.Takes || st.Master == v.cfg.Name || v.serving():
+		return "", true
+	case st.Master == "":
+		return wire.MsgNone, false
+	default:
+		return st.Master, false
+	}
+}
+
+// serving reports whether this node is the master and has a lease, at this
+// moment: the status is a little older.
+func (v *Service) serving() bool {
+	return v.backend.Reads().Leased(v.backend.Clock)
+}
