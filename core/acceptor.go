@@ -6,20 +6,21 @@ import "slices"
 // (Paxos Made Simple, 2.2, P1a and P2a). It doesn't care about roles.
 type acceptor struct {
 	promised Ballot
-	// commit is the commit index; held[k] is what is accepted for base+1+k. There
-	// is no hole, in the log's files neither.
+	// commit is the commit index; accepted[k] is the entry of instance commit+1+k. There are no
+	// holes, here or in the log's files.
 	commit   Instance
 	accepted []acceptedEntry
-	// parked are accepts beyond a gap: no vote, memory only, ascending.
+	// parked are entries that arrived beyond a gap, ascending. They are in memory only, and get no
+	// vote.
 	parked []Entry
-	// While there is damage it votes for nothing.
+	// While there is damage, the acceptor votes for nothing.
 	damage damage
 	// voidID is the highest member id whose promises this disk has forgotten: it votes only
 	// under a higher one.
 	voidID MemberID
 }
 
-// acceptedEntry is an accepted entry and the append that made it durable.
+// acceptedEntry is an accepted entry and the position of the append that writes it.
 type acceptedEntry struct {
 	ballot   Ballot
 	value    Value
@@ -42,7 +43,7 @@ func (a *acceptor) restore(r Restored) {
 // last is the highest instance that this node holds or knows chosen.
 func (a *acceptor) last() Instance { return a.commit + Instance(len(a.accepted)) }
 
-// entry returns what is held for instance i, nil if nothing above the commit index.
+// entry returns the entry accepted for instance i; nil if there is none, or i is committed.
 func (a *acceptor) entry(i Instance) *acceptedEntry {
 	if i <= a.commit || i > a.last() {
 		return nil
@@ -75,15 +76,15 @@ func (a *acceptor) check(commit Instance) {
 	}
 }
 
-// fits says whether instance i may get a value of so many bytes while no more than
-// most are undecided. The first may have any length: everything waits for it.
-func (a *acceptor) fits(i Instance, bytes, most int) bool {
+// fits reports whether the undecided values stay within limit if instance i gets one of so many
+// bytes. The first undecided value may have any length, since all others wait for it.
+func (a *acceptor) fits(i Instance, bytes, limit int) bool {
 	for k := range a.accepted {
 		if a.commit+Instance(k)+1 != i {
 			bytes += len(a.accepted[k].value)
 		}
 	}
-	return i == a.commit+1 || bytes <= most
+	return i == a.commit+1 || bytes <= limit
 }
 
 // suffix copies out what is held from instance from on.
@@ -152,7 +153,7 @@ func (n *Node) refusal(b Ballot) Refusal {
 	}
 }
 
-// onPreVote answers a candidate's question without any durable effect.
+// onPreVote says whether this node would promise a ballot. It changes nothing on disk.
 func (n *Node) onPreVote(from Seat, m *Ask) {
 	reason := n.refusal(m.B)
 	switch {
@@ -189,9 +190,9 @@ func (n *Node) onPrepare(from Seat, m *Prepare) {
 	n.sendAfterSync(from, &Promise{B: m.B, From: m.From, Commit: n.learner.commit, Entries: entries})
 }
 
-// tooLongToRepeat says whether entries take so long on a slow link, above 72 KiB, that they are
-// told once in a ballot: they are still on their way, and copies would hold up all that
-// follows. If they are lost the next ballot gets them.
+// tooLongToRepeat reports whether a Promise with these entries (above 72 KiB) is sent only once in a
+// ballot. On a slow link the first is still on its way, and copies would delay all that follows. If
+// it is lost, the next ballot gets the entries.
 func (n *Node) tooLongToRepeat(entries []Entry) bool {
 	bytes := 0
 	for _, e := range entries {
@@ -205,8 +206,8 @@ func (n *Node) onAccept(from Seat, m *Accept) {
 	if !n.followBallot(from, m.B, m.Commit) {
 		return
 	}
-	n.everybodyAdopted()
-	n.learnCommit(from, m.B, m.Commit) // first: what is chosen takes no room any more
+	n.noteAllAdopted()
+	n.learnCommit(from, m.B, m.Commit) // first, so that chosen entries no longer count against the limits
 	if len(m.Values) > 0 {
 		n.acceptValues(m)
 		n.unpark(m.B)
@@ -214,8 +215,8 @@ func (n *Node) onAccept(from Seat, m *Accept) {
 	n.answerAccept(from, m)
 }
 
-// followBallot takes up the ballot of a master's Accept or Heartbeat; false if
-// it was refused. A node without a vote learns from it what there is to learn.
+// followBallot promises the ballot of a master's Accept or Heartbeat, or refuses it and returns
+// false. A node without a vote refuses, but notes the master and its commit index.
 func (n *Node) followBallot(from Seat, b Ballot, commit Instance) bool {
 	votes := n.votes()
 	if !votes {
@@ -248,10 +249,10 @@ func (n *Node) acceptValues(m *Accept) {
 		switch e := n.acceptor.entry(i); {
 		case i <= n.learner.commit || i > n.learner.commit+n.acceptWindow(v.Kind()):
 		case e != nil && e.ballot == m.B: // repeated
-		case v.Kind() == KindNoop && !n.takesNoops(m.Commit): // it comes again
+		case v.Kind() == KindNoop && !n.acceptsNoops(m.Commit): // the master will resend it
 		case e == nil && i > n.acceptor.last()+1:
 			n.park(Entry{Instance: i, Ballot: m.B, Value: v})
-		case !waives && !n.withinByteLimit(i, v): // it comes again
+		case !waives && !n.withinByteLimit(i, v): // the master will resend it
 		default:
 			n.accept(i, m.B, v)
 			n.trace(Event{Action: ActAccept, Ballot: m.B, Instance: i, Digest: v.Digest()})
@@ -259,9 +260,9 @@ func (n *Node) acceptValues(m *Accept) {
 	}
 }
 
-// withinByteLimit says whether an acceptor takes a value now. It takes half as much again as a
-// master sends, for values of older ballots may be in the way. What leads to a waiver it
-// takes at once: nothing may be chosen before that is.
+// withinByteLimit reports whether an acceptor may accept a value now. Its limit is one and a half
+// times a master's, since it may still hold values of older ballots. An Accept with a waiver is
+// exempt: while a datacentre is lost, nothing is chosen until the waiver is accepted.
 func (n *Node) withinByteLimit(i Instance, v Value) bool {
 	return n.acceptor.fits(i, len(v), n.maxUndecidedBytes())
 }
@@ -271,14 +272,14 @@ func (n *Node) maxUndecidedBytes() int { return n.cfg.FlightBytes + n.cfg.Flight
 // park keeps an accept beyond a gap: at most a window of them, and no more bytes than
 // could be accepted.
 func (n *Node) park(e Entry) {
-	at, bytes := len(n.acceptor.parked), len(e.Value)
+	index, bytes := len(n.acceptor.parked), len(e.Value)
 	for k, p := range n.acceptor.parked {
 		if p.Instance == e.Instance {
 			n.acceptor.parked[k] = e
 			return
 		}
 		if p.Instance > e.Instance {
-			at = min(at, k)
+			index = min(index, k)
 		}
 		bytes += len(p.Value)
 	}
@@ -286,8 +287,8 @@ func (n *Node) park(e Entry) {
 		return
 	}
 	n.acceptor.parked = append(n.acceptor.parked, Entry{})
-	copy(n.acceptor.parked[at+1:], n.acceptor.parked[at:])
-	n.acceptor.parked[at] = e
+	copy(n.acceptor.parked[index+1:], n.acceptor.parked[index:])
+	n.acceptor.parked[index] = e
 }
 
 // unpark accepts what was parked and has no gap before it any more.
@@ -325,7 +326,7 @@ func (n *Node) nack(to Seat, b Ballot, reason Refusal) {
 	n.sendAfterSync(to, &Nack{B: b, Reason: reason, Promised: n.acceptor.promised, Commit: n.learner.commit})
 }
 
-// alpha is the cluster's window.
+// alpha is the cluster's window: how far above its commit index a master may propose updates.
 func (n *Node) alpha() Instance {
 	if n.identity.genesis == nil {
 		return DefaultAlpha

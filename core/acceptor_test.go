@@ -18,7 +18,7 @@ func newSoloLearner(t *testing.T) *solo {
 }
 
 // A peer that takes this very disk for a voter is told that it is none.
-func TestAcceptor_WhoIsNoVoterPromisesAcceptsAndGrantsNothing(t *testing.T) {
+func TestAcceptor_ANonVoterPromisesAcceptsAndGrantsNothing(t *testing.T) {
 	for _, m := range []Message{
 		&Ask{B: b1, From: 1}, &Prepare{B: b1, From: 1}, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 1},
 		&Accept{B: b1, First: 1, From: 1, Values: []Value{val("x")}},

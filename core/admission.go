@@ -17,16 +17,16 @@ type applicant struct {
 	Report
 	disk     Incarnation // zero: there is no report
 	heardAt  Instant
-	commit   Instance // of this node, then
-	caughtUp bool     // it had applied what was chosen at the report before, but for a window
+	commit   Instance // this node's commit index at heardAt
+	caughtUp bool     // it has applied what was chosen at its previous report, to within a window
 }
 
 // admissions is a master's work on the membership, within its ballot.
 type admissions struct {
-	since    Instant // it has led, and so asked all voters for answers
-	due      bool    // something may be ready for an entry
-	freezeAt Instant // no further freeze point for an applicant before
-	freezes  int     // proposed so far; each doubles the wait, for a large store takes long
+	since    Instant // when this node became master, and so began to ask all voters for answers
+	due      bool    // tickAdmissions may have something to propose
+	freezeAt Instant // the earliest time for another freeze point for an applicant
+	freezes  int     // freeze points so far; each doubles the wait, since a large store takes long
 	poll     poll
 }
 
@@ -125,9 +125,9 @@ func (n *Node) onReportReply(from Seat, m *ReportReply) {
 	n.onAgreedDigests(m.Marks)
 }
 
-// callJoining speaks to the node that is to get a vote, if that is silent. It may have missed that it was
-// removed once, and ask only voters that are gone: so it hears of this epoch.
-func (n *Node) callJoining() {
+// contactJoining contacts the node that is to get a vote, if it is silent. That node may have missed an
+// earlier removal, and report only to voters that are gone; this tells it of the present epoch.
+func (n *Node) contactJoining() {
 	if seat := n.SeatOf(n.members.Joining); seat != NoSeat && !n.hasApplicant(seat) {
 		n.send(seat, &Probe{Life: n.cfg.ProcessID}) // the answer names its disk, for the next time
 		n.send(seat, &ReportReply{Commit: n.learner.commit})
@@ -140,8 +140,8 @@ func (n *Node) hasApplicant(seat Seat) bool {
 	return !a.disk.IsZero() && n.now <= a.heardAt.Add(n.cfg.LeasePeriod) && n.claims(seat, a)
 }
 
-// claims reports whether an applicant is another than the voter in its seat: the report may be
-// older than the change that admitted it.
+// claims reports whether an applicant differs from the voter in its seat. It doesn't if its report
+// is older than the change that admitted it.
 func (n *Node) claims(seat Seat, a *applicant) bool {
 	v := n.voter(seat)
 	return v == nil || v.Incarnation != a.disk || v.ID <= a.VoidID
@@ -309,7 +309,7 @@ func (n *Node) whyNoVoteYet(name string) string {
 	if voter != nil { // a lost vote that comes back makes nothing worse
 		return ""
 	}
-	return n.unviableNow(m.Change, n.answering(n.now.Add(-n.cfg.LeasePeriod), 0))
+	return n.whyUnviableNow(m.Change, n.answering(n.now.Add(-n.cfg.LeasePeriod), 0))
 }
 
 // admitting returns the membership with the change that gives an applicant its vote.
@@ -344,8 +344,8 @@ func (n *Node) waiveLostDisks() {
 	}
 }
 
-// allLost gives the old disks half a lease period to answer: after a whole one a master that
-// gets nothing chosen has given up.
+// allLost reports whether all voters of a zone have lost their disks. It gives the old disks half a
+// lease period to answer: after a whole one, a master that gets nothing chosen has stepped down.
 func (n *Node) allLost(zone SeatSet) bool {
 	for seat := range Seat(len(n.cfg.Seats)) {
 		if zone.Has(seat) && !n.lostFor(seat, n.cfg.LeasePeriod/2) {

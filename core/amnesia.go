@@ -42,9 +42,9 @@ func (n *Node) askWhatWasAcknowledged() {
 	}
 }
 
-// checkForRollback is the answer. What a node lost is written down before it can be told
-// anything else: the next start may find nobody who remembers. The image may be older than the
-// member id in question, which this node would else take a second time as it catches up.
+// checkForRollback compares this disk with what a peer remembers of it. A loss is logged at once,
+// since at the next start no peer may remember. The image may be older than the member id in
+// question; that id is voided too, or this node would take it a second time as it catches up.
 func (n *Node) checkForRollback(from Seat, m *Identity) {
 	if n.identity.member != 0 && m.Life == n.cfg.ProcessID {
 		n.identity.answered = n.identity.answered.With(from)
@@ -71,7 +71,8 @@ func (n *Node) forgotten() bool {
 	return n.identity.member != 0 && n.identity.member <= n.acceptor.voidID
 }
 
-// restoreVoidID takes in what the log says is forgotten; a record without an id is a founder's.
+// restoreVoidID restores the void member id from the log. A record without an id means the founder's
+// id.
 func (n *Node) restoreVoidID(r Restored) {
 	n.acceptor.voidID = r.ForgottenID
 	if v := n.founder(r.Genesis); r.Forgotten && v != nil {

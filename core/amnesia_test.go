@@ -35,7 +35,7 @@ func TestAmnesia_AStartAsksUntilItIsAnswered(t *testing.T) {
 
 // A node that holds less than it acknowledged votes for nothing any more, also after the
 // next start; one that holds as much goes on.
-func TestAmnesia_WhoHasForgottenVotesForNothing(t *testing.T) {
+func TestAmnesia_ARolledBackNodeVotesForNothing(t *testing.T) {
 	held := Restored{HardState: HardState{Promised: b2, Commit: 1}, Entries: []Entry{{2, b2, val("x")}}}
 	for _, c := range []struct {
 		acked  Acknowledged

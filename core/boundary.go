@@ -18,10 +18,10 @@ type members struct {
 	Membership
 	witnesses     SeatSet
 	file          []SeatConfig // the table of seats as the configuration has it
-	departed      Member       // left at the last boundary: as a master it has yet to hand over
+	departed      Member       // the voter that left at the last boundary; if it was master, it has yet to hand over
 	newestEpoch   Instance     // the highest epoch that any node was heard to be in
-	resumedBallot Ballot       // in which this node stood as the master that chose the boundary
-	reportAt      Instant      // of the next Report
+	resumedBallot Ballot       // in which the master that chose the boundary campaigns to succeed itself
+	reportAt      Instant      // when the next Report is due
 }
 
 // Membership returns the members as far as this node knows what is chosen; none while it is blank.
@@ -70,10 +70,10 @@ func (n *Node) fillToBoundary() {
 	n.sendProposed(from, values)
 }
 
-// takesNoops reports whether an acceptor takes the no-ops of a master with that commit index. Under
-// locality it must know as much: as the next master it could else need a lost datacentre for the first
-// round, and find every instance for a waiver filled by the second.
-func (n *Node) takesNoops(commit Instance) bool {
+// acceptsNoops reports whether an acceptor accepts no-ops from a master with that commit index. Under
+// locality its own commit index must be as high. Otherwise, as the next master, it could need a lost
+// datacentre for the first round of no-ops, and find that the second left no instance for a waiver.
+func (n *Node) acceptsNoops(commit Instance) bool {
 	return n.identity.genesis.Rule != RuleLocality || n.learner.commit >= commit || n.pastUpdates()
 }
 
@@ -122,14 +122,14 @@ func (n *Node) crossBoundary() {
 	}
 }
 
-// nextLeader is the new voter that should stand first: this master, unless it leaves or was told
-// to hand over; else the fit one that holds most; else any that may lead.
+// nextLeader is the new voter that should campaign first: this master, unless it leaves or was told
+// to hand over; else the ready voter with the longest log; else any that may lead.
 func (n *Node) nextLeader() Seat {
-	best, anybody, hand := NoSeat, n.cfg.Self, &n.proposer.handOver
+	best, anybody, h := NoSeat, n.cfg.Self, &n.proposer.handOver
 	for _, v := range n.locality.setting.Members.Voters {
 		switch seat := n.SeatOf(v.Name); {
 		case seat == n.cfg.Self || seat == NoSeat || !n.mayLead(v):
-		case n.whyNotSuccessor(seat) != "" || hand.active && hand.target != NoSeat && hand.target != seat:
+		case n.whyNotSuccessor(seat) != "" || h.active && h.target != NoSeat && h.target != seat:
 			if anybody == n.cfg.Self || v.ID == n.locality.setting.Members.LastID {
 				anybody = seat
 			}
@@ -139,7 +139,7 @@ func (n *Node) nextLeader() Seat {
 	}
 	self := n.locality.setting.Members.Voter(n.NameOf(n.cfg.Self))
 	switch stays := self != nil && self.ID == n.identity.member; {
-	case stays && (!hand.active || best == NoSeat):
+	case stays && (!h.active || best == NoSeat):
 		return n.cfg.Self
 	case best != NoSeat:
 		return best
@@ -165,11 +165,11 @@ func (n *Node) enterEpoch() {
 		n.onNewMemberID()
 	}
 	n.identity.probeAt = n.now // a new voter may be the only one to know what this disk has forgotten
-	n.everybodyAdopted()
+	n.noteAllAdopted()
 	n.endDoubtIfAlone()
 	n.saveHardState()
 	n.trace(Event{Action: ActSwitch, Instance: n.members.Epoch})
-	if n.members.Epoch >= n.members.newestEpoch { // else it only passes through history
+	if n.members.Epoch >= n.members.newestEpoch { // else it is catching up through past epochs
 		n.sendReport(oldSeats | n.identity.voters)
 	}
 }
@@ -199,8 +199,9 @@ func (n *Node) entering() bool {
 	return n.locality.setting.Members.Change.In.Incarnation == n.cfg.Incarnation
 }
 
-// hearOfEpoch learns from a node that is beyond a boundary, be it a stranger: all voters that this
-// node knows may be gone. A master that serves knows better, for its lease ends before that.
+// hearOfEpoch starts to catch up from a node of a later epoch, even an unknown one: all voters that
+// this node knows may be gone. A master with a lease ignores the claim, since its lease ends before
+// a later epoch begins.
 func (n *Node) hearOfEpoch(env *Envelope) {
 	if env.Epoch <= n.members.Epoch || !n.knowsThisDisk(env) || n.now < n.LeaseEnd() {
 		return

@@ -99,7 +99,7 @@ func TestPrepare_LeavesOnlyAfterTheOwnPromiseIsDurable(t *testing.T) {
 	require.Equal(t, ask.B, s.eff.State.Promised)
 }
 
-func TestAsk_HasNoDurableEffect(t *testing.T) {
+func TestPreVote_HasNoDurableEffect(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &Ask{B: b1, From: 1})
 	require.NotNil(t, sent[*AskYes](s.eff.Send))
@@ -256,13 +256,13 @@ func TestMaster_LeavesItsBallotWhenMoreIsChosen(t *testing.T) {
 	require.Nil(t, sent[*Ask](s.eff.Send), "it doesn't lead below 9 while that peer is in reach")
 }
 
-func TestMaster_NeverInstallsEntries(t *testing.T) {
+func TestMaster_NeverCatchesUp(t *testing.T) {
 	s := newSolo(t, Restored{}).lead()
 	s.hear(2, &Entries{Commit: 9, Entries: []Entry{{1, b1, val("x")}}})
 	require.Zero(t, s.n.Commit())
 }
 
-func TestLift_WaitsWhileTheHigherBallotsOwnerProposes(t *testing.T) {
+func TestBallotBump_WaitsWhileTheHigherBallotsOwnerProposes(t *testing.T) {
 	s := newSolo(t, Restored{}).lead()
 	b := s.n.Ballot()
 	high := Ballot{b.Round + 3, 3}
@@ -289,7 +289,7 @@ func TestLift_WaitsWhileTheHigherBallotsOwnerProposes(t *testing.T) {
 	require.Less(t, high.Round, s.n.election.preVoteBallot.Round)
 }
 
-func TestGiveUp_StaysAwayForTwoPeriods(t *testing.T) {
+func TestStepDown_StaysAwayForTwoPeriods(t *testing.T) {
 	s := newSolo(t, Restored{}).lead()
 	s.step(DropMaster{})
 	require.Equal(t, RoleFollower, s.n.Role())

@@ -77,9 +77,9 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 // AddresseeOf returns the incarnation to which an encoded envelope is addressed, from its
 // first 52 bytes; zero if there are fewer.
 func AddresseeOf(envelope []byte) (to Incarnation) {
-	const at = 4 + 2*len(to)
-	if len(envelope) >= at+len(to) {
-		copy(to[:], envelope[at:])
+	const offset = 4 + 2*len(to)
+	if len(envelope) >= offset+len(to) {
+		copy(to[:], envelope[offset:])
 	}
 	return to
 }
@@ -196,9 +196,9 @@ func appendIdentity(dst []byte, m *Identity) []byte {
 	if m.Genesis == nil {
 		return binary.LittleEndian.AppendUint32(dst, 0)
 	}
-	at := len(dst)
+	offset := len(dst)
 	dst = EncodeGenesis(append(dst, 0, 0, 0, 0), m.Genesis)
-	binary.LittleEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
+	binary.LittleEndian.PutUint32(dst[offset:], uint32(len(dst)-offset-4))
 	return dst
 }
 

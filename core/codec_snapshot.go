@@ -48,13 +48,13 @@ func (d *decoder) bounded(limit int) []byte {
 	return d.Take(int(n))
 }
 
-// maxDigests bounds the marks of one message.
+// maxDigests bounds the digests of one message.
 const maxDigests = 64
 
-func appendDigests(dst []byte, marks []Mark) []byte {
-	dst = append(dst, byte(len(marks)))
-	for i := range marks {
-		dst = appendDigest(dst, &marks[i])
+func appendDigests(dst []byte, digests []Mark) []byte {
+	dst = append(dst, byte(len(digests)))
+	for i := range digests {
+		dst = appendDigest(dst, &digests[i])
 	}
 	return dst
 }
@@ -64,10 +64,10 @@ func appendDigest(dst []byte, m *Mark) []byte {
 	return append(dst, m.Sum[:]...)
 }
 
-func appendDigestReports(dst []byte, marks []MarkReport) []byte {
-	dst = append(dst, byte(len(marks)))
-	for i := range marks {
-		dst = binary.LittleEndian.AppendUint64(appendDigest(dst, &marks[i].Mark), uint64(marks[i].Agree))
+func appendDigestReports(dst []byte, digests []MarkReport) []byte {
+	dst = append(dst, byte(len(digests)))
+	for i := range digests {
+		dst = binary.LittleEndian.AppendUint64(appendDigest(dst, &digests[i].Mark), uint64(digests[i].Agree))
 	}
 	return dst
 }
@@ -84,11 +84,11 @@ func (d *decoder) digests() []Mark {
 		d.Failed = true
 		return nil
 	}
-	var marks []Mark
+	var digests []Mark
 	for range n {
-		marks = append(marks, d.digest())
+		digests = append(digests, d.digest())
 	}
-	return marks
+	return digests
 }
 
 func (d *decoder) digestReports() []MarkReport {
@@ -97,9 +97,9 @@ func (d *decoder) digestReports() []MarkReport {
 		d.Failed = true
 		return nil
 	}
-	var marks []MarkReport
+	var digests []MarkReport
 	for range n {
-		marks = append(marks, MarkReport{Mark: d.digest(), Agree: SeatSet(d.U64())})
+		digests = append(digests, MarkReport{Mark: d.digest(), Agree: SeatSet(d.U64())})
 	}
-	return marks
+	return digests
 }

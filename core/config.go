@@ -20,8 +20,8 @@ const (
 // Drift is how much either clock may err over one period: 2 %.
 func Drift(period time.Duration) time.Duration { return period / 50 }
 
-// Config is what a node is told at its start. Its voters found the cluster; from then on
-// the log says who the members are.
+// Config is what a node is told at its start. Its voters found the cluster; from then on the log
+// says which nodes are members.
 type Config struct {
 	ClusterID   string
 	Seats       []SeatConfig // every configured node: voters by name, learners by name
@@ -36,8 +36,8 @@ type Config struct {
 	LeasePeriod time.Duration
 	Alpha       uint32 // used only in a genesis that this node makes
 	Delta       uint32 // likewise; see Genesis
-	FlightBytes int    // of undecided values, unless there is one only; 0: MaxFlightBytes
-	Seed        uint64 // of the jitter; nothing rests on it
+	FlightBytes int    // bounds the undecided values, unless there is only one; 0: MaxFlightBytes
+	Seed        uint64 // seeds the jitter; safety doesn't depend on it
 	// ProcessID tells this process from earlier ones on the same disk: not 0, and new at every start.
 	// Else a late answer to an earlier process could hide that the disk was rolled back (amnesia.go).
 	ProcessID uint64
@@ -46,7 +46,7 @@ type Config struct {
 	// Rule is how updates are counted; only a genesis that this node makes takes it
 	// from here.
 	Rule Rule
-	// Masters are the only seats that may lead; none: any that may stand.
+	// Masters are the only seats that may lead; none: any that may campaign.
 	Masters SeatSet
 	// Preferred seats lead whenever one of them is caught up and has been so for
 	// StableFor (0: two lease periods).
@@ -80,7 +80,7 @@ type SeatConfig struct {
 	Datacentre string
 	Address    string // where hosts reach it: opaque to core, at most MaxAddressBytes
 	Learner    bool   // no founder: it votes only if an order gives it a vote
-	Witness    bool   // votes and keeps the log, serves no data, never stands
+	Witness    bool   // votes and keeps the log, serves no data, never campaigns
 }
 
 // Validate says what is wrong with the configuration, if anything is.

@@ -88,7 +88,7 @@ func TestConversations(t *testing.T) {
 				c.elect()
 				c.run(50 * time.Millisecond)
 				c.crash(1)
-				c.run(20 * time.Second) // nobody else stands
+				c.run(20 * time.Second) // nobody else campaigns
 			})
 			c.restart(1)
 			c.elect()

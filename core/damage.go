@@ -14,15 +14,16 @@ package core
 type damage struct {
 	// unknown are the entries known to be gone. Not empty: this node votes for nothing.
 	unknown []Unknown
-	// lastAccepted: entries through this instance were accepted here.
+	// lastAccepted is the highest instance that is known to have been accepted here.
 	lastAccepted Instance
-	// extentUnknown: and maybe later ones, in a batch of which nobody knows what it held. That stays
-	// until this process ends: what it acknowledged may be more than it ever holds again.
+	// extentUnknown says that an unreadable batch may have held later instances. It stays set until
+	// this process ends: the node may have acknowledged more than it will ever hold again.
 	extentUnknown bool
-	// needsBarrier: no barrier in a ballot above ballot has shown yet that they don't matter.
+	// needsBarrier is set with extentUnknown, until a barrier in a ballot above promisedAtStart is
+	// chosen.
 	needsBarrier    bool
 	promisedAtStart Ballot // the promise when the node started
-	// commitAtStart is the commit index then: everything above it is learned again.
+	// commitAtStart is the commit index when the node started: everything above it is learned again.
 	commitAtStart Instance
 	// progressAt is when this node last learned something, or asked for a barrier, or started.
 	progressAt Instant
@@ -43,7 +44,7 @@ func (n *Node) restoreDamage(r Restored) {
 	a.damage.needsBarrier = a.damage.extentUnknown
 }
 
-// onBarrier takes in that a barrier is chosen.
+// onBarrier notes that a barrier is chosen.
 func (d *damage) onBarrier(barrier Ballot) {
 	d.needsBarrier = d.needsBarrier && !d.promisedAtStart.Less(barrier)
 }
@@ -66,9 +67,9 @@ func (n *Node) heal() {
 	n.campaignAfter(n.now, n.jitter())
 }
 
-// seekBarrier is for a damaged voter that has learned all there is, and it isn't enough: the
-// cluster is quiet. Each lease period it promises a ballot that nobody has used. A master
-// raises its own over that, and so proposes a barrier, one instance further.
+// seekBarrier helps a damaged voter that has caught up, and can't heal because the cluster is idle.
+// Each lease period it promises an unused ballot. The master then bumps its own ballot, and so
+// proposes a new barrier, one instance further.
 func (n *Node) seekBarrier() {
 	if d := &n.acceptor.damage; d.any() && n.now >= d.progressAt.Add(n.cfg.LeasePeriod) {
 		d.progressAt = n.now
@@ -76,6 +77,6 @@ func (n *Node) seekBarrier() {
 		n.promise(b)
 		n.proposer.role, n.proposer.ballot = RoleCandidate, b
 		n.trace(Event{Action: ActStart, Ballot: b, Instance: n.learner.commit + 1})
-		n.leaveBallot() // it is nobody's: this node asks for no votes
+		n.leaveBallot() // this node asks for no promises, so the ballot stays unused
 	}
 }

@@ -1,7 +1,7 @@
 package core
 
-// onDeliver is where foreign messages enter: identities first, then the table,
-// then one handler per kind.
+// onDeliver is where messages of other nodes enter. It checks the addressee; dispatch checks the
+// sender, and calls one handler per kind.
 func (n *Node) onDeliver(env *Envelope) {
 	if env.To != n.cfg.Self || int(env.From) >= len(n.cfg.Seats) || env.From == n.cfg.Self || env.Msg == nil {
 		n.countRefusal("wrong seat")
@@ -70,9 +70,9 @@ func (n *Node) sameCluster(env *Envelope) bool {
 	return true
 }
 
-// addressedToThisDisk says whether a message names this node's present incarnation. Whatever can change
-// the disk of a node that shares no membership with its peers yet must: it answers what
-// this very disk asked, which a stranger can't know of, nor a peer of an earlier time.
+// addressedToThisDisk reports whether a message names this node's present incarnation. Between nodes
+// that share no membership yet, every message that can change the disk must. That proves it an
+// answer to this very disk, and not a stranger's message or a late one to an earlier disk.
 func (n *Node) addressedToThisDisk(env *Envelope) bool {
 	if env.ToInc != n.cfg.Incarnation {
 		n.countRefusal("addressed to no incarnation")
@@ -86,13 +86,13 @@ func (n *Node) knowsThisDisk(env *Envelope) bool {
 	return n.identity.genesis != nil && env.Cluster == n.identity.genesis.Cluster && env.ToInc == n.cfg.Incarnation
 }
 
-// fromMember checks that the sender may say this to this very disk. Others hear who this node is,
-// and in which epoch.
+// fromMember reports whether the sender may send this message to this disk. If not, it is answered
+// with this node's identity and epoch.
 func (n *Node) fromMember(env *Envelope) bool {
 	if n.knowsThisDisk(env) && n.maySay(env) {
 		return true
 	}
-	if !n.knowsThisDisk(env) || env.Epoch == n.members.Epoch { // around a boundary it is everyday life
+	if !n.knowsThisDisk(env) || env.Epoch == n.members.Epoch { // other epochs are normal around a boundary
 		n.countRefusal("sender is no member")
 	}
 	n.answerIdentity(env)
@@ -121,11 +121,11 @@ func (n *Node) wasAsked(env *Envelope) bool {
 
 // senderID is the member id of a voter, or of the one that left at the last boundary; else 0.
 func (n *Node) senderID(env *Envelope) MemberID {
-	switch gone := &n.members.departed; {
+	switch departed := &n.members.departed; {
 	case n.fromVoter(env):
 		return n.voter(env.From).ID
-	case gone.Incarnation == env.FromInc && gone.Name == n.NameOf(env.From):
-		return gone.ID
+	case departed.Incarnation == env.FromInc && departed.Name == n.NameOf(env.From):
+		return departed.ID
 	default:
 		return 0
 	}
@@ -148,7 +148,7 @@ var expects = map[MessageKind][]Role{
 	KindHeartbeatReply: {RoleMaster},
 }
 
-// fitsRoleAndBallot checks the role and, for messages about a ballot, who owns it.
+// fitsRoleAndBallot checks this node's role and, for a message about a ballot, the ballot's owner.
 func (n *Node) fitsRoleAndBallot(env *Envelope) bool {
 	if roles, limited := expects[env.Msg.Kind()]; limited {
 		ok := false
@@ -156,7 +156,7 @@ func (n *Node) fitsRoleAndBallot(env *Envelope) bool {
 			ok = ok || r == n.proposer.role
 		}
 		if !ok {
-			return false // late answers to an earlier role are everyday life
+			return false // late answers to an earlier role are normal
 		}
 	}
 	owner, mine := ballotOf(env.Msg)
@@ -266,7 +266,7 @@ func (n *Node) addressee(to Seat, msg Message) Incarnation {
 	case v != nil && !v.Incarnation.IsZero():
 		return v.Incarnation
 	case msg.Kind() == KindProbe:
-		return Incarnation{} // "who are you?" is asked of whoever is there
+		return Incarnation{} // a Probe is for whichever disk is there
 	}
 	return n.learner.peers[to].incarnation
 }
@@ -293,8 +293,8 @@ func (n *Node) broadcast(msg Message) {
 	}
 }
 
-// hearOfMaster takes in that a master speaks to the disk that this node had before: its
-// clients want to know who leads.
+// hearOfMaster notes the sender of a heartbeat to this node's earlier disk, so that clients can be
+// told which node leads.
 func (n *Node) hearOfMaster(env *Envelope) {
 	_, leads := env.Msg.(*Heartbeat)
 	if leads && n.sameCluster(env) && !n.votes() {

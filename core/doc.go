@@ -5,8 +5,8 @@
 //	message, client's value,   +------+   records to append (Append, Save)
 //	tick, "durable up to P",   | Node |   messages for now (Send)
 //	"applied up to i"     ---> | Step | -> messages for after the sync (SendAfterSync)
-//	                           +------+   what to apply (Commit), whom to feed (Feed)
-//	                                      tickets that failed, when to wake
+//	                           +------+   what to apply (Commit), entries for peers (Feed)
+//	                                      requests that failed, when to wake
 //
 // # The contract
 //
@@ -28,29 +28,53 @@
 // The voters change by entries of the log; an epoch is the instances that one set of
 // them decides, and a ballot belongs to one epoch.
 //
+// For a reader that knows Raft:
+//
+//	here                     in Raft
+//	master                   leader
+//	ballot                   term, but with one owner
+//	instance, chosen         log index, committed
+//	RoleAsking               pre-candidate
+//	Prepare, Promise         RequestVote and its answer, which here carries the undecided entries
+//	Accept, Accepted         AppendEntries and its answer; entries are replaced, never truncated
+//	vote                     the acknowledgement of an entry
+//	barrier                  a new leader's empty entry
+//	Fetch, Entries           catching up, which here the follower drives
+//	grant                    a follower's part of a leader lease
+//	hand-over                leadership transfer
+//	epoch                    the span of one configuration
+//	seat                     a peer's index, within one process
+//	incarnation, member id   node id: of one disk, and of its memory of promises
+//
 // # Reading order
 //
-//	ids, value, record, genesis   the vocabulary
-//	message, codec                what nodes send, and how it is encoded
-//	effects, node                 inputs and outputs; Step
-//	config, statemachine          what a host brings
-//	acceptor                      promises and votes (Paxos Made Simple 2.2, 2.3)
-//	election, proposer            phases 1 and 2 as the proposer sees them; pipelining
-//	learner, snapshot             commit indexes and catch-up, by log or by state
-//	lease                         both sides of a lease; restart quarantine
-//	lift, giveway                 when a master leaves its ballot, and when it must wait
-//	reach                         ballots and lease periods that no honest node could have
-//	handover, preferred           mastership that moves on purpose; who may lead
-//	identity, deliver             first boot, wiped disks, who may speak to whom
-//	amnesia, damage               disks that have forgotten promises, or entries
-//	membership, seats, boundary   who votes, and how one set of voters follows another
-//	admission, orders             how a node gets a vote: by itself, or by an operator
-//	quorum                        the rules, and the proof that they intersect
-//	setting, locality             datacentres: who counts, and an operator's orders about them
-//	marks                         digests: which state machine has diverged
-//	logtracker, pace, rng         what is durable, how much is in flight, random numbers
-//	version                       clusters in which nodes run different builds
-//	state, status, trace          copies, fingerprints, spec actions
+//	ids, value, record, genesis     the vocabulary
+//	message                         what nodes send
+//	effects, node, deliver          inputs and outputs; Step; which messages are let in
+//	config, statemachine            what a host brings
+//	acceptor                        promises and votes (Paxos Made Simple 2.2, 2.3)
+//	election, proposer              pre-vote, phases 1 and 2 as the proposer sees them; pipelining
+//	learner, snapshot               commit indexes and catch-up, by log or by state
+//	lease                           both sides of a lease; restart quarantine
+//	stepdown                        a master's timers, and when it leaves its ballot
+//	leap                            ballots and lease periods that no honest node could have
+//	handover, preferred             mastership that moves on purpose; which nodes may lead
+//	identity                        first boot, wiped disks
+//	amnesia, damage                 disks that have forgotten promises, or entries
+//	membership, seats, boundary     the voters, and how one set of them follows another
+//	admission, orders               how a node gets a vote: by itself, or by an operator
+//	quorum                          the rules, and the proof that they intersect
+//	setting, locality               which datacentres count, and an operator's orders about them
+//	digests                         which state machine has diverged
+//	logtracker, pace, rng           what is durable, how much is in flight, random numbers
+//	version                         clusters in which nodes run different builds
+//	codec, codec_snapshot, decode   how messages are encoded
+//	status, votes, trace            what a host may look at; spec actions
+//	explorer, planted               not for servers: copies and fingerprints; builds with planted bugs
+//
+// A write goes through onPropose, a follower's onAccept, onAccepted and advanceCommit. An election
+// goes through tickFollower, startPreVote, startCandidacy, a voter's onPrepare, and becomeMaster.
+// Names like LVMUT_leadbehind are models in tla/models that fail without the rule in question.
 //
 // A tour, one node and what it does about each input: tour_test.go. What nodes say to
 // each other in a few situations: testdata/conversations.

@@ -1,14 +1,12 @@
 package core
 
-// Input is what Step eats: one of Deliver, Propose, Tick, Durable, Applied,
-// DropMaster, HandOver, BootstrapWithout, Waive, Marks, Installing, Installed,
-// Rebuild, Freeze, ChangeMembers, Meet.
+// Input is what Step is given: one of the types below.
 type Input interface{ isInput() }
 
 type (
-	// Deliver hands over a message that arrived.
+	// Deliver brings a message that arrived.
 	Deliver struct{ Envelope Envelope }
-	// Propose hands over a value to be decided. Ask Room first.
+	// Propose asks a master to get a value chosen. Check FreeSlots and Fits first.
 	Propose struct {
 		Ticket Ticket
 		Value  Value
@@ -19,13 +17,13 @@ type (
 	Durable struct{ Through Position }
 	// Applied says that the state machine has executed everything up to Through.
 	Applied struct{ Through Instance }
-	// DropMaster tells a master to step down and not to stand for a while.
+	// DropMaster tells a master to step down and not to campaign for a while.
 	DropMaster struct{}
 	// BootstrapWithout lets the first boot go on without the named voters, on an
 	// operator's order.
 	BootstrapWithout struct{ Names []string }
-	// HandOver tells a master to let another node lead (NoSeat: the one that fits
-	// best); the Outcome of the ticket says whether it will.
+	// HandOver tells a master to let another node lead (NoSeat: the one that fits best). An Outcome
+	// with the request id says whether it did.
 	HandOver struct {
 		To     Seat
 		Ticket Ticket
@@ -95,14 +93,14 @@ type Effects struct {
 	// Commit is the commit index: the host applies through it, in order.
 	Commit Instance
 
-	// Failed are the tickets that will get no answer from apply.
+	// Failed are the requests that will get no answer from apply.
 	Failed []Failure
-	// Proposed are own tickets whose place is now known: apply answers them. One comes
-	// again if its value is proposed anew in a higher ballot.
+	// Proposed says in which instance each request was proposed; apply answers them. A request is
+	// listed again if its value is proposed anew in a higher ballot.
 	Proposed []Proposed
 
-	// Feed tells who gets which chosen entries; the host reads them from the log
-	// and sends them as Entries. The bytes don't pass through core.
+	// Feed says which node gets which chosen entries; the host reads them from the log and sends
+	// them as Entries. The bytes don't pass through core.
 	Feed []Feed
 
 	// Install asks for a snapshot. Relay are snapshot messages for the host, from
@@ -110,7 +108,7 @@ type Effects struct {
 	Install []SnapshotSource
 	Relay   []Envelope
 
-	// Outcomes end the tickets of HandOver, Waive and ChangeMembers.
+	// Outcomes answer HandOver, Waive and ChangeMembers.
 	Outcomes []Outcome
 
 	// PeersChanged says that Node.Peers is another table now, which the messages above go by.
@@ -123,7 +121,7 @@ type Effects struct {
 	Trace []Event
 }
 
-// Failure says that a ticket's value won't be answered by apply.
+// Failure says that a request's value won't be answered by apply.
 type Failure struct {
 	Ticket Ticket
 	Reason FailureReason
@@ -179,8 +177,8 @@ const (
 	OutcomeUnknown                          // it may yet be chosen, or never
 )
 
-// Proposed says where a ticket's value was proposed. A ballot proposes one value per
-// instance: if the entry chosen there is of that ballot, it is this ticket's. Equal bytes
+// Proposed says where a request's value was proposed. A ballot proposes one value per
+// instance: if the entry chosen there is of that ballot, it is this request's. Equal bytes
 // prove nothing, for two clients may ask for the same.
 type Proposed struct {
 	Ticket   Ticket

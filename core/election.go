@@ -5,23 +5,24 @@ import (
 	"time"
 )
 
-// election is a node's try to become master: ask first, without any durable
-// effect, so that a slow or half connected node disturbs nobody; then Prepare.
+// election is a node's campaign to become master. It begins with a pre-vote, which has no durable
+// effect, so that a slow or half connected node disturbs no master. Phase 1 follows. campaignDueAt
+// says when a follower begins one.
 type election struct {
-	campaignAt   Instant // a follower's next try
-	abstainUntil Instant // after giving up: neither asks nor stands before
+	campaignAt   Instant // the election timeout; each heartbeat puts it off
+	abstainUntil Instant // a master that stepped down doesn't campaign before this
 
-	from                 Instance // asked and prepared from here
-	preVoteBallot        Ballot   // the ballot asked about
-	granted              SeatSet
+	from                 Instance // the first instance that the campaign is for
+	preVoteBallot        Ballot   // the ballot that the pre-vote asks about
+	granted              SeatSet  // voters that granted the pre-vote or, to a candidate, promised
 	promises             []receivedPromise
-	retryAt              Instant       // send the question again
-	retryBackoff         time.Duration // longest wait before a retry after another's lease refused it; doubles
-	deadline             Instant       // of this try
+	retryAt              Instant       // when the PreVote or Prepare is sent again
+	retryBackoff         time.Duration // longest wait before a retry after RefusedGrant; doubles
+	deadline             Instant       // when this campaign is abandoned
 	failedElections      int           // elections and terms that timed out since something was chosen
 	retryInterval        time.Duration
 	highestRound         uint64 // highest round heard of
-	campaignWhenCaughtUp bool   // stand as soon as caught up
+	campaignWhenCaughtUp bool   // the end of the catch-up brings campaignAt forward
 	readiness            readiness
 	lagBackoff           lagBackoff
 }
@@ -31,8 +32,9 @@ type receivedPromise struct {
 	entries []Entry
 }
 
-// maxTimeoutDoublings is how often a candidate doubles its patience. Promises tell what is undecided,
-// which may have taken most of a lease period to get here, and takes as long again.
+// maxTimeoutDoublings is how often failed elections double a candidate's timeout. Promises carry the
+// undecided values, which may have taken most of a lease period to reach the voters, and take as
+// long again.
 const maxTimeoutDoublings = 3
 
 func (e *election) clear() {
@@ -66,7 +68,8 @@ func (e *election) bestEntries(commit Instance) []Entry {
 	return best
 }
 
-// campaignAfter puts off the next try by at least d from now.
+// campaignAfter resets the election timeout to d after from; later if a preferred node should go
+// first.
 func (n *Node) campaignAfter(from Instant, d time.Duration) {
 	n.election.campaignAt = from.Add(d + n.delayForPreferred())
 }
@@ -91,16 +94,17 @@ func (n *Node) followerWake() Instant {
 	return min(n.campaignDueAt(), n.releaseWake())
 }
 
-// campaignDueAt is when nothing but this node's own condition keeps it from standing.
+// campaignDueAt is when a follower that is ready to lead campaigns: its election timeout has passed,
+// it honours no other node's lease, and it abstains no longer.
 func (n *Node) campaignDueAt() Instant {
-	at := max(n.election.campaignAt, n.lease.freeAt(n.identity.member))
+	due := max(n.election.campaignAt, n.lease.freeAt(n.identity.member))
 	if !n.onlyElectable() {
-		at = max(at, n.election.abstainUntil)
+		due = max(due, n.election.abstainUntil)
 	}
-	return at
+	return due
 }
 
-// MissedAt is when this node would stand for election if it gave up the snapshot that it
+// MissedAt is when this node would campaign if it gave up the snapshot that it
 // installs; Never: it may not lead.
 func (n *Node) MissedAt() Instant {
 	if n.proposer.role != RoleFollower || !n.eligibleToLead() {
@@ -158,7 +162,7 @@ func (n *Node) onPreVoteGranted(from Seat, m *AskYes) {
 	}
 }
 
-// campaignNow stands without asking first, for a node that knows that nobody leads.
+// campaignNow skips the pre-vote. It is for a node that knows that there is no master.
 func (n *Node) campaignNow() {
 	n.election.clear()
 	n.election.preVoteBallot = n.nextBallot()
@@ -194,8 +198,8 @@ func (n *Node) sendPrepare() {
 	}
 }
 
-// resendPrepare says so again, unless the first Prepare still waits for the disk: a slow one
-// would let them all go at once.
+// resendPrepare repeats the Prepare, unless the first still waits for the sync: behind a slow disk
+// the copies would pile up and leave together.
 func (n *Node) resendPrepare() {
 	n.election.retryBackoff *= 2
 	n.election.retryAt = n.now.Add(n.election.retryInterval)
@@ -242,8 +246,8 @@ func consecutive(entries []Entry, from Instance) bool {
 }
 
 func (n *Node) addPromise(seat Seat, entries []Entry) {
-	again := slices.ContainsFunc(n.election.promises, func(p receivedPromise) bool { return p.seat == seat })
-	if n.proposer.role != RoleCandidate || again {
+	repeated := slices.ContainsFunc(n.election.promises, func(p receivedPromise) bool { return p.seat == seat })
+	if n.proposer.role != RoleCandidate || repeated {
 		return
 	}
 	n.election.promises = append(n.election.promises, receivedPromise{seat, entries})
@@ -253,26 +257,26 @@ func (n *Node) addPromise(seat Seat, entries []Entry) {
 	}
 }
 
-// onBehind ends a try: a node that is not up to date can't become master. It
-// catches up first and stands again then; if the peer that told it is lost, or
-// gives nothing of what it holds, it may stand after a while (LVMUT_leadbehind).
+// onBehind ends a campaign: a node that lacks chosen entries can't become master. It catches up, and
+// then campaigns again. If the peer is lost or withholds the entries, it campaigns after a while all
+// the same (LVMUT_leadbehind).
 func (n *Node) onBehind(from Seat, m *Behind) {
 	n.heardCommit(from, m.Commit)
-	standing := n.proposer.role == RoleAsking && m.B == n.election.preVoteBallot || n.proposer.role == RoleCandidate && m.B == n.proposer.ballot
-	if standing && m.Commit > n.learner.commit && !n.withholdsEntries(from) {
+	campaigning := n.proposer.role == RoleAsking && m.B == n.election.preVoteBallot || n.proposer.role == RoleCandidate && m.B == n.proposer.ballot
+	if campaigning && m.Commit > n.learner.commit && !n.withholdsEntries(from) {
 		n.leaveBallot()
 		n.campaignWhenCaughtUp()
 	}
 }
 
-// campaignWhenCaughtUp stands again as soon as this node holds what it was told of;
-// if that peer is lost, after a while all the same.
+// campaignWhenCaughtUp schedules a campaign for when this node has the chosen entries that it heard
+// of, or after a timeout if they don't come.
 func (n *Node) campaignWhenCaughtUp() {
 	n.election.campaignWhenCaughtUp = true
 	n.campaignAfter(n.now, n.cfg.LeasePeriod/4+n.jitter())
 }
 
-// onNack takes a refusal in: a courtesy, never needed for safety.
+// onNack handles a refusal. Refusals only save time: safety never depends on one.
 func (n *Node) onNack(from Seat, m *Nack) {
 	n.election.highestRound = max(n.election.highestRound, m.Promised.Round)
 	n.heardCommit(from, m.Commit)
@@ -299,13 +303,13 @@ func (n *Node) onNack(from Seat, m *Nack) {
 	}
 }
 
-// abandonCampaign ends a try; the next one comes after d at the earliest.
+// abandonCampaign ends a campaign; the next one begins after d at the earliest.
 func (n *Node) abandonCampaign(d time.Duration) {
 	n.leaveBallot()
 	n.campaignAfter(n.now, d)
 }
 
-// tickElection sends the question again, or gives this try up.
+// tickElection repeats the PreVote or Prepare, or abandons the campaign at its deadline.
 func (n *Node) tickElection() {
 	switch {
 	case n.now >= n.election.deadline:

@@ -17,8 +17,8 @@ type Voter struct {
 	Witness     bool // votes and keeps the log, serves no data
 }
 
-// Genesis is how a cluster began: who it is and who its first voters are, by
-// the incarnations of their very disks.
+// Genesis is how a cluster began: its identity, and its first voters with the incarnations of their
+// disks.
 type Genesis struct {
 	ClusterID string
 	Cluster   Incarnation

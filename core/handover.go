@@ -18,22 +18,22 @@ import "fmt"
 // handOver is a hand-over under way: on its way out, the master still leads.
 type handOver struct {
 	active       bool
-	target       Seat // NoSeat: whoever is ready first
+	target       Seat // NoSeat: the first voter that is ready
 	requestID    Ticket
-	forPreferred bool    // of the preferred node itself, not of an operator
-	deadline     Instant // given up then: a master that can't hand over goes on
-	heartbeatAt  Instant // of the next heartbeat, which makes laggards visible
+	forPreferred bool    // a preferred node asked for it, not an operator
+	deadline     Instant // when it is abandoned, and the master goes on
+	heartbeatAt  Instant // when the next heartbeat asks how far the voters are
 	// notBefore is when a preferred node may be given another chance.
 	notBefore Instant
 }
 
-// progress is what a master knows of a voter that might take over from it.
+// progress is what a master knows of another voter.
 type progress struct {
 	grantedAt Instant  // when the newest round that it granted left; 0: none in this ballot
-	match     Instance // held there in this ballot, or chosen
+	match     Instance // the last instance that it holds in this ballot, or knows chosen
 	ready     bool     // it said that it could lead
 	lags      bool     // it said that it learns nothing of what is chosen
-	address   string   // as it reported itself in this ballot; an older word could undo a later move
+	address   string   // as it reported in this ballot; an older report could undo a later move
 }
 
 // recordMatch notes how far a voter's log reaches.
@@ -102,12 +102,12 @@ func (n *Node) whyNotSuccessor(to Seat) string {
 	}
 }
 
-func (n *Node) beginHandOver(to Seat, t Ticket) {
-	n.proposer.handOver = handOver{active: true, target: to, requestID: t, deadline: n.now.Add(n.cfg.LeasePeriod / 2), heartbeatAt: n.now}
+func (n *Node) beginHandOver(to Seat, id Ticket) {
+	n.proposer.handOver = handOver{active: true, target: to, requestID: id, deadline: n.now.Add(n.cfg.LeasePeriod / 2), heartbeatAt: n.now}
 }
 
-// tickHandOver lets go as soon as everything proposed is chosen and the successor
-// holds it; it reports whether this node left its ballot.
+// tickHandOver resigns as soon as everything proposed is chosen and the successor holds it. It
+// reports whether this node left its ballot.
 func (n *Node) tickHandOver() bool {
 	h := &n.proposer.handOver
 	if !h.active {
@@ -136,10 +136,10 @@ func (n *Node) endHandOver(reason string) {
 	}
 }
 
-// handOverEnded tells whoever asked; nobody did if a preferred node wished it.
-func (n *Node) handOverEnded(t Ticket, reason string) {
-	if t != 0 {
-		n.answerOperator(t, refusedFor(reason))
+// handOverEnded answers the operator. There is none if a preferred node asked for the hand-over.
+func (n *Node) handOverEnded(id Ticket, reason string) {
+	if id != 0 {
+		n.answerOperator(id, refusedFor(reason))
 	}
 }
 
@@ -180,13 +180,13 @@ func (n *Node) resign(to Seat) {
 	n.handOverEnded(h.requestID, "")
 }
 
-// releaseNotice is what a master that handed over has to say: said again until this
-// node hears of a higher ballot, or the others stand by themselves.
+// releaseNotice is the Release and TimeoutNow of a master that handed over. They are repeated until
+// this node promises a higher ballot, or the others campaign by themselves.
 type releaseNotice struct {
-	ballot    Ballot // zero: nothing to say
+	ballot    Ballot // zero: there is no notice
 	commit    Instance
 	successor Seat
-	resendAt  Instant // of the next repetition
+	resendAt  Instant // when it is repeated next
 	until     Instant
 }
 
@@ -228,7 +228,7 @@ func (n *Node) dropGrant(b Ballot) {
 }
 
 // onRelease is an acceptor's side of a hand-over (spec: Drop). A node that isn't the
-// successor leaves it a quarter of a period, then stands as well.
+// successor leaves it a quarter of a period, then campaigns as well.
 func (n *Node) onRelease(from Seat, m *Release) {
 	n.dropGrant(m.B)
 	if m.B != n.acceptor.promised || n.proposer.role != RoleFollower {
@@ -240,9 +240,9 @@ func (n *Node) onRelease(from Seat, m *Release) {
 	n.campaignAfter(n.now, n.cfg.LeasePeriod/4+n.jitter())
 }
 
-// onTimeoutNow is the successor's side. It doesn't ask first: the master of the
-// very ballot that this node follows has just said that nobody leads in it, so
-// nobody can be disturbed. If it promised a higher ballot since, the word is old.
+// onTimeoutNow is the successor's side. It skips the pre-vote: the master of the ballot that this
+// node follows has just left it, so no master can be disturbed. If this node has promised a higher
+// ballot since, the message is stale.
 func (n *Node) onTimeoutNow(from Seat, m *StandNow) {
 	n.onRelease(from, &Release{B: m.B}) // also if that one is late or lost
 	if m.B != n.acceptor.promised {

@@ -78,7 +78,7 @@ func TestHandOver_ASuccessorThatDiesCostsPartOfALease(t *testing.T) {
 	require.Less(t, c.now.Sub(from), old.cfg.LeasePeriod*5/8)
 }
 
-func TestHandOver_ALostStandNowIsSaidAgain(t *testing.T) {
+func TestHandOver_ALostTimeoutNowIsSaidAgain(t *testing.T) {
 	c := newCluster(t, 3)
 	old := c.elect()
 	c.run(100 * time.Millisecond)
@@ -129,7 +129,7 @@ func TestHandOver_ClientsUnderLoadHearOfNoFailure(t *testing.T) {
 
 // LSMUT_dropany: the third node hears of the hand-over only after it granted the
 // successor, which is cut off then. The old master hears nothing of the successor,
-// and stands as soon as it may: the third must refuse it as long as that lease runs.
+// and campaigns as soon as it may: the third must refuse it as long as that lease runs.
 func TestHandOver_ALateReleaseDropsNothingOfTheSuccessors(t *testing.T) {
 	c := newCluster(t, 3)
 	old := c.elect().cfg.Self
@@ -213,7 +213,7 @@ func TestPreferred_NotAtThePriceOfLiveness(t *testing.T) {
 	require.Less(t, c.now.Sub(from), 3*time.Second, "the one that died is not waited for")
 }
 
-func TestForced_OnlyThatNodeStands(t *testing.T) {
+func TestForced_OnlyThatNodeCampaigns(t *testing.T) {
 	c := newCluster(t, 3)
 	c.change(func(cfg *Config) { cfg.Masters = 0b100 })
 	require.Equal(t, Seat(2), c.elect().cfg.Self)
@@ -296,7 +296,7 @@ func playHandOvers(t *testing.T, seed uint64) (over int) {
 		case 1:
 			x, only := Seat(k), Seat(dice.IntN(2*len(c.hosts)))
 			c.cut = func(from, to Seat, _ Message) bool { return (from == x || to == x) && from != only && to != only }
-		case 4: // nothing safe depends on when a node stands
+		case 4: // nothing safe depends on when a node campaigns
 			e := &c.hosts[k].node.election
 			e.campaignAt, e.abstainUntil, c.hosts[k].wake = c.now, c.now, c.now
 		case 2, 3:

@@ -76,7 +76,7 @@ func TestHandOver_TheBallotIsLeftForGood(t *testing.T) {
 	require.NotNil(t, sent[*AskYes](s.eff.Send), "the grant to itself is void")
 }
 
-func TestHandOver_KeepsAwayForAPeriodThenStandsIfNobodyLeads(t *testing.T) {
+func TestHandOver_KeepsAwayForAPeriodThenCampaignsIfNobodyLeads(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	s.step(HandOver{To: 1, Ticket: 7})
 	s.wait(testLease - time.Millisecond)
@@ -85,7 +85,7 @@ func TestHandOver_KeepsAwayForAPeriodThenStandsIfNobodyLeads(t *testing.T) {
 	require.Equal(t, RoleAsking, s.n.Role())
 }
 
-func TestHandOver_IsRepeatedUntilSomebodyStands(t *testing.T) {
+func TestHandOver_IsRepeatedUntilSomebodyCampaigns(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	b := s.n.Ballot()
 	s.step(HandOver{To: 1, Ticket: 7})
@@ -234,7 +234,7 @@ func TestRelease_EndsTheQuarantineForItsOwner(t *testing.T) {
 	require.NotNil(t, sent[*AskYes](s.eff.Send))
 }
 
-func TestStandNow_TheSuccessorStandsAtOnceAndWithoutAsking(t *testing.T) {
+func TestTimeoutNow_TheSuccessorCampaignsAtOnceAndWithoutAPreVote(t *testing.T) {
 	s := granted(t)
 	s.hear(1, &Accept{B: b1, First: 1, From: 1, Values: []Value{val("x")}})
 	s.hear(1, &StandNow{B: b1, Commit: 1}) // its Release is late: it is implied
@@ -245,7 +245,7 @@ func TestStandNow_TheSuccessorStandsAtOnceAndWithoutAsking(t *testing.T) {
 	require.Nil(t, sent[*Ask](s.eff.Send))
 }
 
-func TestStandNow_OfAnOlderBallotIsNoReasonToStand(t *testing.T) {
+func TestTimeoutNow_OfAnOlderBallotIsNoReasonToCampaign(t *testing.T) {
 	s := granted(t)
 	s.wait(2 * testLease)
 	s.hear(2, &Prepare{B: b2, From: 1})
@@ -255,7 +255,7 @@ func TestStandNow_OfAnOlderBallotIsNoReasonToStand(t *testing.T) {
 }
 
 // LearnCommit of the spec takes the word of the ballot that is promised, no other's.
-func TestStandNow_OfAnOlderBallotTellsNoCommit(t *testing.T) {
+func TestTimeoutNow_OfAnOlderBallotTellsNoCommit(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &Accept{B: b1, First: 1, From: 1, Values: []Value{val("x")}})
 	s.synced()
@@ -266,7 +266,7 @@ func TestStandNow_OfAnOlderBallotTellsNoCommit(t *testing.T) {
 	require.Equal(t, b2, s.n.Promised())
 }
 
-func TestStandNow_WhoLacksEntriesCatchesUpFirst(t *testing.T) {
+func TestTimeoutNow_ASuccessorThatLacksEntriesCatchesUpFirst(t *testing.T) {
 	s := granted(t)
 	s.hear(1, &StandNow{B: b1, Commit: 1})
 	require.Equal(t, RoleFollower, s.n.Role())
@@ -276,7 +276,7 @@ func TestStandNow_WhoLacksEntriesCatchesUpFirst(t *testing.T) {
 	require.Equal(t, RoleAsking, s.n.Role())
 }
 
-func TestStandNow_OverridesThatItHandedOverItself(t *testing.T) {
+func TestTimeoutNow_EndsTheAbstentionAfterAnOwnHandOver(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	b := s.n.Ballot()
 	next := Ballot{b.Round + 1, 2}
@@ -300,7 +300,7 @@ func TestHandOver_PreferredOnesFirstAmongThoseThatHoldEverything(t *testing.T) {
 	require.Equal(t, "", s.outcome())
 }
 
-func TestStandNow_AnotherOwnersGrantIsStillHonoured(t *testing.T) {
+func TestTimeoutNow_AnotherOwnersGrantIsStillHonoured(t *testing.T) {
 	s := granted(t)
 	s.hear(2, &Heartbeat{B: b2, Round: 1, Period: testLease, First: 1})
 	s.hear(1, &StandNow{B: b1})

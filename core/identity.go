@@ -6,10 +6,9 @@ import (
 	"slices"
 )
 
-// identity is who this node is and how its cluster began (spec
-// TLogIdentity). A node that has no genesis is blank and only says so; a node
-// whose incarnation the membership doesn't list is a learner, whatever its
-// configuration file says: a wiped disk has forgotten its promises.
+// identity is this node's place in its cluster, and how the cluster began (spec TLogIdentity). A
+// node without a genesis is blank, and only says so. A node whose incarnation the membership doesn't
+// list is a learner, whatever its configuration file says: a wiped disk has forgotten its promises.
 type identity struct {
 	genesis     *Genesis
 	adopted     SeatSet  // first voters whose disks are known to hold the genesis, durably; by its seats
@@ -26,7 +25,7 @@ type identity struct {
 	pendingPosition Position
 
 	// At first boot, in the memory of the first voter in name order.
-	blanks            SeatSet // told this very incarnation that they are blank
+	blanks            SeatSet // voters that told this very incarnation that they are blank
 	blankIncarnations []Incarnation
 	bootstrapWithout  SeatSet // --bootstrap-without
 	probeAt           Instant
@@ -130,8 +129,8 @@ func (n *Node) blank() bool {
 // LacksLog reports whether this node has a store that outlived its log, and has not joined yet.
 func (n *Node) LacksLog() bool { return n.identity.joins && n.identity.genesis == nil }
 
-// tickIdentity asks the others who they are while the picture is incomplete,
-// and makes the genesis when it is this node's turn.
+// tickIdentity probes the other nodes while answers are missing, and makes the genesis when it is
+// this node's turn.
 func (n *Node) tickIdentity() {
 	if n.now < n.identity.probeAt {
 		return
@@ -163,15 +162,15 @@ func (n *Node) probeAll() {
 	}
 }
 
-// answerIdentity says who this node is, to the asker's present incarnation. It
-// waits until what it says is durable.
+// answerIdentity sends this node's Identity to the sender's present incarnation, once what it says
+// is durable.
 func (n *Node) answerIdentity(env *Envelope) {
 	identity := &Identity{Blank: n.blank(), Voters: n.voterHash(), Genesis: n.identity.genesis, Adopted: n.identity.adopted}
 	probe, asks := env.Msg.(*Probe)
 	if asks {
 		identity.Life = probe.Life
 	}
-	if (asks || env.Epoch < n.members.Epoch) && n.fromVoter(env) { // a node of an earlier epoch may not know whom to ask
+	if (asks || env.Epoch < n.members.Epoch) && n.fromVoter(env) { // a node of an earlier epoch may not know which voters to ask
 		identity.Acked, identity.AckedBy = n.learner.peers[env.From].acked, n.voter(env.From).ID
 	}
 	reply := n.envelope(env.From, identity)
@@ -188,7 +187,7 @@ func (n *Node) voterHash() uint64 {
 			h.Write([]byte{0})
 			h.Write([]byte(s.Name))
 		}
-		if !s.Learner && n.cfg.Rule != RuleMajority { // then who stands where matters as much
+		if !s.Learner && n.cfg.Rule != RuleMajority { // then they must agree on the datacentres too
 			h.Write([]byte{0, byte(n.cfg.Rule)})
 			h.Write([]byte(s.Datacentre))
 		}
@@ -217,8 +216,8 @@ func (n *Node) onIdentity(env *Envelope, m *Identity) {
 	}
 }
 
-// noteBlank counts an answer to this incarnation's own question (see meant). A late answer
-// to an earlier one would make a second history possible (IDMUT_staleblank).
+// noteBlank counts an answer to this incarnation's own Probe (see addressedToThisDisk). A late
+// answer to an earlier incarnation would make a second history possible (IDMUT_staleblank).
 func (n *Node) noteBlank(from Seat, inc Incarnation, voters uint64) {
 	if voters != n.voterHash() {
 		n.countRefusal("another list of voters in a peer's configuration")
@@ -229,8 +228,8 @@ func (n *Node) noteBlank(from Seat, inc Incarnation, voters uint64) {
 	n.tryGenesis()
 }
 
-// tryGenesis makes the genesis: only the first voter in name order does, and
-// only after every other one (that was not waived by hand) said it is blank.
+// tryGenesis makes the genesis. Only the first voter in name order does, and only after every other
+// one, except those of bootstrapWithout, has said that it is blank.
 func (n *Node) tryGenesis() {
 	want := n.cfg.voters() &^ n.identity.bootstrapWithout
 	if !n.blank() || !want.Has(n.cfg.Self) || want&(1<<n.cfg.Self-1) != 0 {
@@ -289,8 +288,8 @@ func adoptedRecord(s SeatSet) Record {
 	return Record{Kind: RecordAdopted, Bytes: appendUint64(nil, uint64(s))}
 }
 
-// noteAdopted writes down the word of the first voters that adopted the
-// genesis; it counts, and is passed on, once it is durable.
+// noteAdopted logs which founders have adopted the genesis. That counts, and is passed on, once it
+// is durable.
 func (n *Node) noteAdopted(adopted SeatSet) {
 	known := n.identity.adopted | n.identity.pendingAdopted
 	if n.identity.genesis == nil || known.Covers(adopted&n.identity.genesis.VoterSeats()) {
@@ -300,15 +299,16 @@ func (n *Node) noteAdopted(adopted SeatSet) {
 	n.append(adoptedRecord(n.identity.pendingAdopted))
 }
 
-// everybodyAdopted: a proposed entry proves that all first voters did.
-func (n *Node) everybodyAdopted() {
+// noteAllAdopted notes that all founders have adopted the genesis, which any proposed entry
+// proves.
+func (n *Node) noteAllAdopted() {
 	if !n.identity.allAdopted() {
 		n.noteAdopted(n.identity.genesis.VoterSeats())
 	}
 }
 
-// identityDurable acts on what has reached the disk.
-func (n *Node) identityDurable() {
+// onIdentityDurable acts on what has reached the disk.
+func (n *Node) onIdentityDurable() {
 	if n.identity.pendingPosition == 0 || !n.log.isDurable(n.identity.pendingPosition) {
 		return
 	}

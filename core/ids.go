@@ -57,10 +57,10 @@ func (b Ballot) String() string { return fmt.Sprintf("%d.%d", b.Round, b.Member)
 // nothing to another node, nor to this node after a restart.
 type Instant int64
 
-// Never is later than every instant that a clock shows.
+// Never is later than every time that a clock shows.
 const Never Instant = 1<<63 - 1
 
-// Add returns the instant d after t.
+// Add returns the time d after t.
 func (t Instant) Add(d time.Duration) Instant { return t + Instant(d) }
 
 // Sub returns the time from u to t.
@@ -70,7 +70,7 @@ func (t Instant) Sub(u Instant) time.Duration { return time.Duration(t - u) }
 // "Durable up to P" means that the appends 1..P would survive power loss.
 type Position uint64
 
-// Ticket is the replica's number for a value that it proposed; 0 means none.
+// Ticket is the host's number for a proposal or an operator's request; 0 means none.
 type Ticket uint64
 
 // SeatSet is a set of seats.

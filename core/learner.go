@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// learner knows what is chosen: the commit index, and whom to ask for what this
-// node lacks. A higher number that it heard is only a hint what to fetch.
+// learner knows what is chosen: the commit index, and which peer to ask for what this node lacks. A
+// peer's higher commit index is only a hint what to fetch.
 type learner struct {
 	commit  Instance
 	applied Instance
 	peers   []peer
 
-	source         Seat          // who was asked last; the next one follows it
-	fetchDeadline  Instant       // an answer is awaited until then; Never: none asked
-	fetchStartedAt Instant       // since then for what comes next; 0: not so
-	fetchTimeout   time.Duration // what the last answer took suggests
-	fetchThrough   Instance      // fetch through here
+	source         Seat          // the peer that was asked last; peers are asked in turn
+	fetchDeadline  Instant       // when the next peer is asked; Never: no Fetch is out
+	fetchStartedAt Instant       // when the next entries were first asked for; 0: they weren't
+	fetchTimeout   time.Duration // follows from how long the last answer took
+	fetchThrough   Instance      // the last instance to fetch
 
 	installing bool // the host installs a snapshot
 	rebuilding bool // the state machine is lost: a snapshot must come
@@ -26,16 +26,16 @@ type learner struct {
 // peer is what this node knows of another seat.
 type peer struct {
 	incarnation     Incarnation // as it last said itself; zero: unknown
-	commit          Instance    // heard
-	unansweredSince Instant     // asked since then for what it said it holds, and nothing came; 0: not so
+	commit          Instance    // the highest commit index that it reported
+	unansweredSince Instant     // since when it is asked for entries that it has, and sends none; 0: it isn't
 	acked           Acknowledged
 	spoken          spoken
-	vote            heardVote // told to people, and behind nothing else
+	vote            heardVote // for status only: no decision depends on it
 
 	voter        *Member     // in this epoch; nil: none
 	voterHeardAt Instant     // when that disk last spoke to this one
 	applicant    applicant   // a node without a vote under this name
-	epoch        Instance    // heard, if it was a later one than this node's
+	epoch        Instance    // its epoch, if that was later than this node's
 	fetchedFrom  Incarnation // the disk that was last asked for entries
 }
 
@@ -53,8 +53,8 @@ func (n *Node) adaptFetchTimeout() {
 	}
 }
 
-// commitThrough moves the commit index by one held instance, or several, which
-// hold what is chosen.
+// commitThrough moves the commit index to i. The accepted entries up to there must hold the chosen
+// values.
 func (n *Node) commitThrough(i Instance) {
 	for k := n.learner.commit + 1; k <= i; k++ {
 		if e := n.acceptor.entry(k); e != nil {
@@ -64,7 +64,7 @@ func (n *Node) commitThrough(i Instance) {
 	n.setCommit(i)
 }
 
-// setCommit moves the commit index, whatever is held below it.
+// setCommit moves the commit index without looking at the entries that it passes.
 func (n *Node) setCommit(i Instance) {
 	n.learner.commit = i
 	n.election.failedElections = 0
@@ -82,8 +82,8 @@ func (n *Node) setCommit(i Instance) {
 // its disk is read no more. What such a peer says keeps nobody from leading; a
 // quorum that promises without it knows all that is chosen.
 func (n *Node) withholdsEntries(seat Seat) bool {
-	owes := n.learner.peers[seat].unansweredSince
-	return owes != 0 && n.now >= owes.Add(n.cfg.LeasePeriod/2)
+	since := n.learner.peers[seat].unansweredSince
+	return since != 0 && n.now >= since.Add(n.cfg.LeasePeriod/2)
 }
 
 // learnCommit moves a follower over entries that it accepted in the very ballot
@@ -139,10 +139,9 @@ func (n *Node) fetchNow(from Seat, commit Instance) {
 	n.heardCommit(from, commit)
 }
 
-// tickLearner asks the next peer when one did not answer: any of them in turn, for
-// the peer known to hold more may not receive this node's messages, and others may
-// hold it too without having said so. A learner has no master that would tell it, so it asks
-// in turn.
+// tickLearner asks the next peer when a Fetch has timed out. It asks all in turn: the peer known to
+// hold more may not receive this node's messages, and others may hold as much without having said
+// so. A node in RoleLearner gets no heartbeats, so it never stops asking.
 func (n *Node) tickLearner() {
 	if n.learner.fetchDeadline == Never || n.now < n.learner.fetchDeadline {
 		return
@@ -177,9 +176,8 @@ func (n *Node) tickLearner() {
 	}
 }
 
-// poll asks a peer, another one each time, whether more is chosen. A voter that
-// may not lead, or has no vote, hears of it from nobody when no master speaks to it:
-// others ask whether they may stand, and are told.
+// poll asks a peer, another one each time, whether more is chosen. Without a master, other voters
+// find that out by their pre-votes; a voter that doesn't campaign has to ask.
 func (n *Node) poll() {
 	n.campaignAfter(n.now, n.cfg.LeasePeriod/5)
 	if n.learner.installing || n.learner.rebuilding || n.learner.fetchDeadline != Never {
@@ -195,7 +193,7 @@ func (n *Node) poll() {
 	}
 }
 
-// sources are the nodes to learn from: voters, and whoever is in a later epoch.
+// sources are the nodes to learn from: the voters, and any node in a later epoch.
 func (n *Node) sources() SeatSet {
 	sources := n.identity.voters
 	for seat := range Seat(len(n.learner.peers)) {
@@ -206,7 +204,7 @@ func (n *Node) sources() SeatSet {
 	return sources
 }
 
-// nextSource is the next of them after the last one.
+// nextSource is the source that follows the one asked last.
 func (n *Node) nextSource() Seat {
 	seats, sources := Seat(len(n.learner.peers)), n.sources()
 	for k := Seat(1); k <= seats; k++ {
@@ -232,9 +230,9 @@ func (n *Node) onFetch(env *Envelope, m *Fetch) {
 	n.effects.Feed = append(n.effects.Feed, Feed{Envelope: reply, From: m.From, Through: through, Commit: n.learner.commit})
 }
 
-// onEntries installs chosen entries (spec: CatchUp). Never on a master: what it
-// reports as committed it must have counted in its own ballot. An entry of a
-// higher ballot stays: it holds the same value.
+// onEntries appends chosen entries (spec: CatchUp). A master never does: what it reports as
+// committed it must have counted in its own ballot. An accepted entry of a higher ballot stays,
+// since it holds the same value.
 func (n *Node) onEntries(from Seat, m *Entries) {
 	if n.proposer.role == RoleMaster || !consecutiveEntries(m.Entries) {
 		n.countRefusal("entries for a master or with a hole")
@@ -259,7 +257,7 @@ func (n *Node) onEntries(from Seat, m *Entries) {
 }
 
 // fetchMore goes on with the next chunk, or ends the catch-up; a node that
-// waits to stand for election may do so now.
+// waits to campaign may do so now.
 func (n *Node) fetchMore(from Seat) {
 	switch {
 	case n.learner.commit < n.learner.fetchThrough:
@@ -277,7 +275,7 @@ func consecutiveEntries(entries []Entry) bool {
 	return len(entries) > 0 && consecutive(entries, entries[0].Instance)
 }
 
-// appendChosen takes in one chosen entry; false if it leaves a gap.
+// appendChosen logs and commits one chosen entry; false if it leaves a gap, or contradicts this log.
 func (n *Node) appendChosen(e *Entry) bool {
 	if e.Instance <= n.learner.commit {
 		return true

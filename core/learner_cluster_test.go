@@ -9,7 +9,7 @@ import (
 
 // A master that gets no message of a follower tells it for ever what is chosen and never
 // learns that it lacks it; the others hold it, and have not said so.
-func TestFetch_WhoIsDeafIsNotAskedForEver(t *testing.T) {
+func TestFetch_ADeafPeerIsNotAskedForEver(t *testing.T) {
 	c := newCluster(t, 5)
 	m := c.elect()
 	behind := c.hosts[(int(m.cfg.Self)+1)%5]
@@ -27,7 +27,7 @@ func TestFetch_WhoIsDeafIsNotAskedForEver(t *testing.T) {
 	require.Equal(t, RoleMaster, m.node.Role())
 }
 
-// A node that may stand asks, and is told what is chosen; a witness that no master speaks to
+// A node that may campaign asks, and is told what is chosen; a witness that no master speaks to
 // asks for it all the same.
 func TestFetch_AWitnessThatNobodySpeaksToAsksInTurn(t *testing.T) {
 	c := newClusterOf(t, RuleMajority, []SeatConfig{{Name: "n0"}, {Name: "n1"}, {Name: "n2", Witness: true}})
@@ -46,7 +46,7 @@ func TestFetch_AWitnessThatNobodySpeaksToAsksInTurn(t *testing.T) {
 // A node that holds more than the others, says so, and can give none of it (its
 // small messages pass and its large ones don't) must not keep them from leading:
 // between them they have accepted all that is chosen.
-func TestBehind_WhoGivesNothingHoldsNobodyUp(t *testing.T) {
+func TestBehind_APeerThatWithholdsEntriesHoldsNobodyUp(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()
 	c.run(100 * time.Millisecond)

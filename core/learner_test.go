@@ -117,7 +117,7 @@ func TestDeliver_OnlyAMembersDiskIsHeard(t *testing.T) {
 
 // A peer owes what it says it holds until it gives some of it, or others have given
 // it all; after half a lease period what it says keeps nobody from leading.
-func TestFetch_WhoGivesNothingTellsInVain(t *testing.T) {
+func TestFetch_APeerThatWithholdsEntriesIsNotBelieved(t *testing.T) {
 	give := func(s *solo, from Seat, through Instance) {
 		m := &Entries{Commit: through}
 		for i := s.n.Commit() + 1; i <= through; i++ {
@@ -226,7 +226,7 @@ func TestFetch_OnlyVotersAreAsked(t *testing.T) {
 
 // What was asked for may come by itself, in an Accept that is sent again; the next answer
 // is judged by its own time, not by the hours in between.
-func TestFetch_PatienceLearnsFromAnswersOnly(t *testing.T) {
+func TestFetch_TheTimeoutLearnsFromAnswersOnly(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}})
 	s.wait(2 * testLease)
 	beat := func(commit Instance) {

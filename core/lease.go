@@ -7,24 +7,24 @@ import (
 
 // lease holds both sides of a lease (spec TLogLease): what this node granted as
 // an acceptor, and what it holds as a master. Only monotonic time counts, and
-// no instant of another node is ever compared.
+// no time of another node is ever compared.
 type lease struct {
 	// As an acceptor.
-	grant            Ballot  // the ballot granted last
-	grantEnd         Instant // honoured before this
-	longestPeriod    time.Duration
-	quarantineEnd    Instant // the restart quarantine ends here
-	quarantineBallot Ballot  // it honours this ballot's owner, and nobody else
-	released         Ballot  // the highest that was handed over: never granted again
-	heardMaster      Seat    // who leads, as a node without a vote hears before heardMasterUntil
+	grant            Ballot        // the ballot granted last
+	grantEnd         Instant       // the grant is honoured before this time
+	longestPeriod    time.Duration // the longest ever granted; part of the hard state
+	quarantineEnd    Instant       // the restart quarantine ends here
+	quarantineBallot Ballot        // during the quarantine only this ballot's owner gets a promise
+	released         Ballot        // the highest that was handed over: never granted again
+	heardMaster      Seat          // the master that a node without a vote heard last; valid before heardMasterUntil
 	heardMasterUntil Instant
 
 	// As a master.
 	end         Instant // reads may be served before this
-	round       uint64  // of the newest request
+	round       uint64  // the number of the newest round of heartbeats
 	rounds      [leaseRounds]leaseRound
-	heartbeatAt Instant // of the next heartbeat
-	stepDownAt  Instant // without a lease by then the master gives up
+	heartbeatAt Instant // when the next heartbeat is due
+	stepDownAt  Instant // without a lease by then, the master steps down
 }
 
 // leaseRounds is how many rounds may be on their way at once; an answer to an
@@ -59,8 +59,8 @@ func (l *lease) quarantined(now Instant, m MemberID) bool {
 	return now < l.quarantineEnd && m != l.quarantineBallot.Member
 }
 
-// endQuarantine: the master of b has left it for good, and every lower ballot
-// before it; so what this node may have granted it before its restart is void.
+// endQuarantine ends a quarantine that protects the owner of the released ballot b. That node has
+// left b and all its lower ballots for good, so any grant to it from before the restart is void.
 func (l *lease) endQuarantine(b Ballot) {
 	if b.Member == l.quarantineBallot.Member && !b.Less(l.quarantineBallot) {
 		l.quarantineEnd = 0
@@ -71,7 +71,7 @@ func (l *lease) grantedToOther(now Instant, m MemberID) bool {
 	return now < l.grantEnd && m != l.grant.Member
 }
 
-// freeAt is when nothing granted stands against member m any more.
+// freeAt is when neither a grant nor the quarantine keeps this node from promising to member m.
 func (l *lease) freeAt(m MemberID) Instant {
 	var at Instant
 	if m != l.quarantineBallot.Member {
@@ -84,8 +84,8 @@ func (l *lease) freeAt(m MemberID) Instant {
 }
 
 // begin is called when a ballot is won: no lease yet, one must come in time.
-func (l *lease) begin(now Instant, patience time.Duration) {
-	l.end, l.rounds, l.heartbeatAt, l.stepDownAt = 0, [leaseRounds]leaseRound{}, now, now.Add(patience)
+func (l *lease) begin(now Instant, timeout time.Duration) {
+	l.end, l.rounds, l.heartbeatAt, l.stepDownAt = 0, [leaseRounds]leaseRound{}, now, now.Add(timeout)
 }
 
 // revoke ends this node's own lease, and with it the grant to itself.
@@ -112,9 +112,8 @@ func (n *Node) heartbeat() {
 	n.extendLease()
 }
 
-// grantTo honours ballot b's owner for the carried period and the margin, from
-// now, when the request arrives. Whether it may be told is the caller's care:
-// see claimable.
+// grantTo honours ballot b's owner for the period and the margin, counted from the arrival of the
+// request. The caller must not send the grant before grantIsDurable.
 func (n *Node) grantTo(b Ballot, period time.Duration) {
 	if period > n.lease.longestPeriod {
 		n.lease.longestPeriod = period
@@ -127,10 +126,10 @@ func (n *Node) grantTo(b Ballot, period time.Duration) {
 	n.lease.grant, n.lease.grantEnd = b, end
 }
 
-// grantIsDurable reports whether the disk would tell a restarted node whom to honour
-// for a grant in ballot b, and for how long.
+// grantIsDurable reports whether the quarantine after a restart would cover a grant in ballot b for
+// that period.
 func (n *Node) grantIsDurable(b Ballot, period time.Duration) bool {
-	return n.log.durable.promised == b && n.log.durable.longest >= period
+	return n.log.durable.promised == b && n.log.durable.longestPeriod >= period
 }
 
 // onHeartbeat is an acceptor's side of a lease round (spec: LeaseGrant). The
@@ -147,16 +146,16 @@ func (n *Node) onHeartbeat(from Seat, m *Heartbeat) {
 	if !n.followBallot(from, m.B, m.Commit) {
 		return
 	}
-	alone := n.now >= n.lease.grantEnd
+	afterSilence := n.now >= n.lease.grantEnd
 	n.grantTo(m.B, m.Period)
 	n.trace(Event{Action: ActGrant, Ballot: m.B, Round: m.Round, From: from, Period: m.Period})
 	n.campaignAfter(n.lease.grantEnd, n.jitter())
 	n.learnCommit(from, m.B, m.Commit)
-	fit := n.updateReadiness(m.Commit, alone)
+	ready := n.updateReadiness(m.Commit, afterSilence)
 	n.onMasterDigests(from, m.Marks)
 	reply := &HeartbeatReply{B: m.B, Round: m.Round, Granted: true, Promised: n.acceptor.promised, Marks: n.newestDigests(),
 		Last: n.acceptor.contiguous(m.B, max(m.First, n.learner.commit+1)), Commit: n.learner.commit,
-		Fit: fit, Wants: fit && n.wantsToLead(), Lags: n.lags(m.Commit, alone)}
+		Fit: ready, Wants: ready && n.wantsToLead(), Lags: n.lags(m.Commit, afterSilence)}
 	if n.grantIsDurable(m.B, m.Period) {
 		n.send(from, reply)
 		return
@@ -164,7 +163,7 @@ func (n *Node) onHeartbeat(from Seat, m *Heartbeat) {
 	n.sendAfterSync(from, reply)
 }
 
-// onHeartbeatReply takes a grant in, and sends again what the peer lacks.
+// onHeartbeatReply counts a grant, updates the peer's progress, and resends what it lacks.
 func (n *Node) onHeartbeatReply(from Seat, m *HeartbeatReply) {
 	r := &n.lease.rounds[m.Round%leaseRounds]
 	if r.round != m.Round || m.Round == 0 {
@@ -176,7 +175,7 @@ func (n *Node) onHeartbeatReply(from Seat, m *HeartbeatReply) {
 		n.extendLease()
 	}
 	n.onFollowerDigests(from, m.Marks)
-	if n.proposer.role != RoleMaster { // its state machine is the odd one
+	if n.proposer.role != RoleMaster { // the digests showed that this node has diverged
 		return
 	}
 	if m.Commit > n.learner.commit {
@@ -211,7 +210,7 @@ func (n *Node) extendLease() {
 	}
 }
 
-// LeaseEnd is the instant before which reads of the applied state are
+// LeaseEnd is the time before which reads of the applied state are
 // linearizable: 0 unless this node is a master whose barrier is applied.
 func (n *Node) LeaseEnd() Instant {
 	if n.proposer.role != RoleMaster || n.learner.commit < n.proposer.barrier || n.learner.applied < n.proposer.barrier || !n.trusted() {

@@ -43,7 +43,7 @@ func TestGrantAndQuarantine_LastForThePeriodAndTwiceTheDrift(t *testing.T) {
 	}
 }
 
-func TestQuarantine_NobodyWaitsWhoNeverGranted(t *testing.T) {
+func TestQuarantine_NoneForANodeThatNeverGranted(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1}})
 	require.Zero(t, s.mayAsk())
 }

@@ -11,15 +11,15 @@ import (
 // what one datacentre can prove rests on the rest.
 type locality struct {
 	setting Setting // what the control entries up to the commit index come to
-	quorum  Quorum  // what it asks for
+	quorum  Quorum  // the quorum for updates under that setting
 
 	// As a master: the last instance of this ballot that holds a waiver, and the
-	// tickets that wait for one.
+	// requests that wait for one.
 	lastWaiver Instance
 	waiting    []waiverRequest
 }
 
-// waiverRequest is an operator's ticket, done when the instance is chosen.
+// waiverRequest is an operator's request, done when the instance is chosen.
 type waiverRequest struct {
 	instance  Instance
 	requestID Ticket
@@ -65,10 +65,11 @@ func (n *Node) updateQuorum() {
 	n.locality.quorum = n.members.updateQuorum(n.identity.genesis.Rule, n.locality.setting.Waived, n.SeatOf)
 }
 
-// quorum is the rule by which the oldest instance in flight is chosen. A waiver in it
-// counts for itself, and a restored datacentre too. A waiver in a later instance counts
-// as soon as a majority holds it durably in this ballot, since no later master can then
-// miss it: the older instances couldn't be chosen without it, nor it before them.
+// quorum is the rule by which the oldest instance in flight is chosen. If that instance waives or
+// restores a datacentre, the new rule applies to it already. A waiver in a later instance counts as
+// soon as a majority holds it durably in this ballot, since no later master can then miss it.
+// Waiting for its commit would deadlock: instances commit in order, and the older ones need the
+// waiver.
 func (n *Node) quorum() Quorum {
 	if n.pastUpdates() {
 		return n.electorate()
@@ -159,19 +160,19 @@ func (n *Node) onWaive(in Waive) {
 		n.answerOperator(in.Ticket, o)
 		return
 	}
-	s, at := n.newestSetting()
+	s, i := n.newestSetting()
 	if s.Has(in.Datacentre) != in.Waived || slices.Contains(s.Provisional, in.Datacentre) {
 		if !n.hasSlotForWaiver() {
 			n.answerOperator(in.Ticket, refused("too many waivers wait to be chosen"))
 			return
 		}
-		at = n.proposeWaiver(Waiver{Datacentre: in.Datacentre, Waived: in.Waived})
+		i = n.proposeWaiver(Waiver{Datacentre: in.Datacentre, Waived: in.Waived})
 	}
-	if at <= n.learner.commit {
+	if i <= n.learner.commit {
 		n.answerOperator(in.Ticket, done)
 		return
 	}
-	n.locality.waiting = append(n.locality.waiting, waiverRequest{at, in.Ticket})
+	n.locality.waiting = append(n.locality.waiting, waiverRequest{i, in.Ticket})
 }
 
 // hasSlotForWaiver reports whether acceptors would take one more, behind all that is to be proposed.
@@ -179,8 +180,8 @@ func (n *Node) hasSlotForWaiver() bool {
 	return n.nextInstance()+Instance(len(n.proposer.backlog)) <= n.proposable()
 }
 
-func (n *Node) answerOperator(t Ticket, o Outcome) {
-	o.Ticket = t
+func (n *Node) answerOperator(id Ticket, o Outcome) {
+	o.Ticket = id
 	n.effects.Outcomes = append(n.effects.Outcomes, o)
 }
 
@@ -203,15 +204,15 @@ func (n *Node) waiveRefused(in Waive) Outcome {
 	}
 }
 
-// newestSetting returns the setting that this master's log leads to, and the instance
-// of its newest waiver if that is still in flight. None waits in again: see mayProposeBacklog.
-func (n *Node) newestSetting() (s Setting, at Instance) {
+// newestSetting returns the setting that this master's log leads to, and the instance of its newest
+// waiver if that is still in flight. No waiver waits in the backlog: see mayProposeBacklog.
+func (n *Node) newestSetting() (s Setting, i Instance) {
 	s = n.locality.setting
 	for k, w := range n.waivers {
-		at = n.learner.commit + 1 + Instance(k)
-		s = s.After(at, w)
+		i = n.learner.commit + 1 + Instance(k)
+		s = s.After(i, w)
 	}
-	return s, at
+	return s, i
 }
 
 // waivers yields the waivers in flight, each with its place among the proposals. One
@@ -232,16 +233,16 @@ func (n *Node) waivers(yield func(k int, w Waiver) bool) {
 // reported, before the barrier if that hasn't left yet.
 func (n *Node) proposeWaiver(w Waiver) Instance {
 	v := WaiverValue(w)
-	at := n.learner.commit + Instance(len(n.proposer.inFlight)+len(n.proposer.backlog)) + 1
+	i := n.learner.commit + Instance(len(n.proposer.inFlight)+len(n.proposer.backlog)) + 1
 	if last := len(n.proposer.backlog) - 1; last >= 0 {
 		n.proposer.backlog = slices.Insert(n.proposer.backlog, last, Entry{Value: v})
 		n.proposer.barrier++
-		at--
+		i--
 	} else {
 		n.proposer.backlog = []Entry{{Value: v}}
 	}
 	n.proposeBacklog()
-	return at
+	return i
 }
 
 // mayProposeBacklog says whether the next of the values that an election left may be
@@ -263,7 +264,7 @@ func (n *Node) acceptWindow(kind byte) Instance {
 	return min(2*n.alpha(), delta)
 }
 
-// answerChosenWaivers ends the tickets whose waivers are chosen.
+// answerChosenWaivers answers the requests whose waivers are chosen.
 func (n *Node) answerChosenWaivers() {
 	n.locality.waiting = slices.DeleteFunc(n.locality.waiting, func(w waiverRequest) bool {
 		if w.instance > n.learner.commit {
@@ -274,7 +275,7 @@ func (n *Node) answerChosenWaivers() {
 	})
 }
 
-// failWaitingWaivers ends the tickets that waited in a ballot which this master leaves.
+// failWaitingWaivers fails the requests that waited in the ballot which this master leaves.
 func (n *Node) failWaitingWaivers() {
 	for _, w := range n.locality.waiting {
 		n.answerOperator(w.requestID, steppedDown)

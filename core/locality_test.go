@@ -318,9 +318,9 @@ func TestSetting_AWaiverChangesOneDatacentreAndLeavesTheOthers(t *testing.T) {
 	}
 }
 
-// TestWaive_WordsOfSeveralBallotsAllCount: what a new master proposes again may come from
+// TestWaive_WaiversOfSeveralBallotsAllCount: what a new master proposes again may come from
 // masters that didn't know of each other's words. Each says what it says.
-func TestWaive_WordsOfSeveralBallotsAllCount(t *testing.T) {
+func TestWaive_WaiversOfSeveralBallotsAllCount(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{}).lead(Entry{1, b2, waiveB}, Entry{2, b1, WaiverValue(Waiver{Datacentre: "a", Waived: true})}, Entry{3, b1, WaiverValue(Waiver{Datacentre: "a", Waived: false})})
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 4})

@@ -12,23 +12,23 @@ type logTracker struct {
 
 // savedState is the hard state that append number position carried.
 type savedState struct {
-	position Position
-	promised Ballot
-	longest  time.Duration
+	position      Position
+	promised      Ballot
+	longestPeriod time.Duration
 }
 
 func (l *logTracker) restore(r Restored) {
-	l.durable = savedState{promised: r.Promised, longest: r.LongestLease}
+	l.durable = savedState{promised: r.Promised, longestPeriod: r.LongestLease}
 }
 
-func (l *logTracker) appended(promised Ballot, longest time.Duration) {
+func (l *logTracker) appended(promised Ballot, longestPeriod time.Duration) {
 	l.lastPosition++
 	last := l.durable
 	if k := len(l.pending); k > 0 {
 		last = l.pending[k-1]
 	}
-	if last.promised != promised || last.longest != longest {
-		l.pending = append(l.pending, savedState{l.lastPosition, promised, longest})
+	if last.promised != promised || last.longestPeriod != longestPeriod {
+		l.pending = append(l.pending, savedState{l.lastPosition, promised, longestPeriod})
 	}
 }
 

@@ -36,7 +36,7 @@ type Membership struct {
 	// Joining is the learner that gets a vote once it is ready, and Replaces the voter that
 	// leaves then; "": none.
 	Joining, Replaces string
-	Change            Change   // chosen at At, and not in force yet
+	Change            Change   // chosen with this membership, and not in force yet
 	LastID            MemberID // the highest that was ever given
 	// Retired are the last disks that lost their vote to another. They get it back by an order
 	// only: two machines of one name would else take it from each other for ever.
@@ -93,7 +93,7 @@ func (m Membership) Datacentres() []string {
 // dueAt reports whether the new voters decide instance i.
 func (c *Change) dueAt(i Instance) bool { return c.From != 0 && i >= c.From }
 
-// InForce returns the membership whose voters decide instance i, which is above m.At.
+// InForce returns the membership whose voters decide instance i, which is above m's own.
 func (m Membership) InForce(i Instance) Membership {
 	if !m.Change.dueAt(i) {
 		return m
@@ -239,7 +239,7 @@ func (d *decoder) membership() Membership {
 	for left := d.U8(); left > 0 && !d.Failed; left-- {
 		m.Retired = append(m.Retired, d.incarnation())
 	}
-	ordered := m.At != 0 && (m.Change.From == 0 || m.Epoch <= m.At && m.At < m.Change.From) // once its change is in force, Epoch is above At
+	ordered := m.At != 0 && (m.Change.From == 0 || m.Epoch <= m.At && m.At < m.Change.From) // once its change is in force, Epoch is above its instance
 	d.Failed = d.Failed || !ordered || !m.wellFormed() || !m.withChange(m.Change).wellFormed() || m.encodedBytes() > MaxMembershipBytes
 	return m
 }

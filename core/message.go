@@ -51,15 +51,15 @@ type Envelope struct {
 }
 
 type (
-	// Probe asks "who are you?". Only Probe, Identity, Report, Fetch, Entries and the
-	// Snapshot messages pass between nodes that don't share a membership yet.
-	// Life tells the asker's process from those before it.
+	// Probe asks for the addressee's Identity. Only Probe, Identity, Report, Fetch, Entries and the
+	// Snapshot messages pass between nodes that don't share a membership yet. ProcessID tells the
+	// sender's process from those before it.
 	Probe struct{ Life uint64 }
 
-	// Identity says who the sender is: blank, with a hash of the voter list in
-	// its configuration; or a holder of a genesis, with the first voters that it
-	// knows to have adopted it. To a Probe of Life it also tells what it remembers
-	// of the asker: see amnesia.go.
+	// Identity describes the sender: blank, with a hash of the voter list in its configuration; or a
+	// holder of a genesis, with the first voters that it knows to have adopted it. In answer to a
+	// Probe it repeats the ProcessID, and says what the prober has acknowledged to it: see
+	// amnesia.go.
 	Identity struct {
 		Blank   bool
 		Voters  uint64
@@ -93,13 +93,13 @@ type (
 		Entries []Entry
 		Unknown []Unknown
 	}
-	// Behind refuses an Ask or Prepare of a candidate that lacks chosen entries:
-	// catch up to Commit first.
+	// Behind refuses the PreVote or Prepare of a node that lacks chosen entries: it must catch up to
+	// Commit first.
 	Behind struct {
 		B      Ballot
 		Commit Instance
 	}
-	// Nack refuses an Ask, Prepare, Accept or Heartbeat in ballot B.
+	// Nack refuses a PreVote, Prepare, Accept or Heartbeat in ballot B.
 	Nack struct {
 		B        Ballot
 		Reason   Refusal
@@ -130,9 +130,9 @@ type (
 		Commit Instance
 	}
 
-	// Heartbeat asks for a lease of Period in round Round and carries the commit
-	// index. Last is the last instance that the master has proposed. Marks are the
-	// newest digests of the master's state machine, and who is known to agree.
+	// Heartbeat asks for a lease of Period in round Round and carries the commit index. Last is the
+	// last instance that the master has proposed. Digests are the newest of the master's state
+	// machine, each with the voters known to agree.
 	Heartbeat struct {
 		B      Ballot
 		Round  uint64
@@ -142,10 +142,10 @@ type (
 		Last   Instance
 		Marks  []MarkReport
 	}
-	// HeartbeatReply answers one round. Last (held in ballot B, maybe not durable)
-	// and Commit are hints for retransmission; Granted is a claim. Fit says that the
-	// sender could lead; Wants, that it is also preferred, and stable; Lags, that it hears of
-	// chosen entries and gets none.
+	// HeartbeatReply answers one round. Last (held in ballot B, maybe not durable) and Commit are
+	// hints for retransmission; Granted is binding. Ready says that the sender could lead;
+	// WantsToLead, that it is also preferred, and stable; Lags, that it hears of chosen entries and
+	// gets none.
 	HeartbeatReply struct {
 		B        Ballot
 		Round    uint64
@@ -170,7 +170,7 @@ type (
 	// Release ends the grants of ballot B, whose master has stepped down from it
 	// for good (handover.go). An acceptor drops a grant only if it is exactly B's.
 	Release struct{ B Ballot }
-	// StandNow tells the successor of a hand-over to stand at once; Commit is what
+	// StandNow tells the successor of a hand-over to campaign at once; Commit is what
 	// the master of B knew chosen when it stepped down.
 	StandNow struct {
 		B      Ballot
@@ -182,13 +182,13 @@ type (
 	Report struct {
 		Applied Instance
 		VoidID  MemberID // it has forgotten the promises of member ids up to this one
-		Damaged bool     // its log is: it could not vote yet
+		Damaged bool     // its log is damaged, so it could not vote yet
 		MayLead bool     // by its own configuration
 		Address string
 		Marks   []Mark
 	}
 
-	// ReportReply is a master's answer: its commit index, and marks that a majority agrees on.
+	// ReportReply is a master's answer: its commit index, and digests that a majority agrees on.
 	ReportReply struct {
 		Commit Instance
 		Marks  []Mark
@@ -236,25 +236,67 @@ const (
 )
 
 // Kind implements Message.
-func (*Probe) Kind() MessageKind          { return KindProbe }
-func (*Identity) Kind() MessageKind       { return KindIdentity }
-func (*Ask) Kind() MessageKind            { return KindAsk }
-func (*AskYes) Kind() MessageKind         { return KindAskYes }
-func (*Prepare) Kind() MessageKind        { return KindPrepare }
-func (*Promise) Kind() MessageKind        { return KindPromise }
-func (*Behind) Kind() MessageKind         { return KindBehind }
-func (*Nack) Kind() MessageKind           { return KindNack }
-func (*Accept) Kind() MessageKind         { return KindAccept }
-func (*Accepted) Kind() MessageKind       { return KindAccepted }
-func (*Chosen) Kind() MessageKind         { return KindChosen }
-func (*Heartbeat) Kind() MessageKind      { return KindHeartbeat }
+func (*Probe) Kind() MessageKind { return KindProbe }
+
+// Kind implements Message.
+func (*Identity) Kind() MessageKind { return KindIdentity }
+
+// Kind implements Message.
+func (*Ask) Kind() MessageKind { return KindAsk }
+
+// Kind implements Message.
+func (*AskYes) Kind() MessageKind { return KindAskYes }
+
+// Kind implements Message.
+func (*Prepare) Kind() MessageKind { return KindPrepare }
+
+// Kind implements Message.
+func (*Promise) Kind() MessageKind { return KindPromise }
+
+// Kind implements Message.
+func (*Behind) Kind() MessageKind { return KindBehind }
+
+// Kind implements Message.
+func (*Nack) Kind() MessageKind { return KindNack }
+
+// Kind implements Message.
+func (*Accept) Kind() MessageKind { return KindAccept }
+
+// Kind implements Message.
+func (*Accepted) Kind() MessageKind { return KindAccepted }
+
+// Kind implements Message.
+func (*Chosen) Kind() MessageKind { return KindChosen }
+
+// Kind implements Message.
+func (*Heartbeat) Kind() MessageKind { return KindHeartbeat }
+
+// Kind implements Message.
 func (*HeartbeatReply) Kind() MessageKind { return KindHeartbeatReply }
-func (*Fetch) Kind() MessageKind          { return KindFetch }
-func (*Entries) Kind() MessageKind        { return KindEntries }
-func (*Release) Kind() MessageKind        { return KindRelease }
-func (*StandNow) Kind() MessageKind       { return KindStandNow }
-func (*Report) Kind() MessageKind         { return KindReport }
-func (*ReportReply) Kind() MessageKind    { return KindReportReply }
-func (*SnapshotOffer) Kind() MessageKind  { return KindSnapshotOffer }
-func (*SnapshotFetch) Kind() MessageKind  { return KindSnapshotFetch }
-func (*SnapshotChunk) Kind() MessageKind  { return KindSnapshotChunk }
+
+// Kind implements Message.
+func (*Fetch) Kind() MessageKind { return KindFetch }
+
+// Kind implements Message.
+func (*Entries) Kind() MessageKind { return KindEntries }
+
+// Kind implements Message.
+func (*Release) Kind() MessageKind { return KindRelease }
+
+// Kind implements Message.
+func (*StandNow) Kind() MessageKind { return KindStandNow }
+
+// Kind implements Message.
+func (*Report) Kind() MessageKind { return KindReport }
+
+// Kind implements Message.
+func (*ReportReply) Kind() MessageKind { return KindReportReply }
+
+// Kind implements Message.
+func (*SnapshotOffer) Kind() MessageKind { return KindSnapshotOffer }
+
+// Kind implements Message.
+func (*SnapshotFetch) Kind() MessageKind { return KindSnapshotFetch }
+
+// Kind implements Message.
+func (*SnapshotChunk) Kind() MessageKind { return KindSnapshotChunk }

@@ -61,7 +61,7 @@ func New(cfg Config, r Restored, now Instant) (*Node, error) {
 	return n, nil
 }
 
-// restingRole is the role of a node that is not standing for anything.
+// restingRole is the role of a node that neither campaigns nor leads.
 func (n *Node) restingRole() Role {
 	switch {
 	case n.identity.genesis == nil:
@@ -73,7 +73,7 @@ func (n *Node) restingRole() Role {
 	}
 }
 
-// Step takes one input at the instant now, which the host sampled after it took
+// Step takes one input at the time now, which the host sampled after it took
 // the input from its queue, and returns what to do. The Effects are valid until
 // the next Step.
 func (n *Node) Step(now Instant, in Input) *Effects {
@@ -148,7 +148,7 @@ func (n *Node) finish() {
 }
 
 func (e *Effects) reset() {
-	clear(e.Append) // values and messages may be long: what is done with is let go
+	clear(e.Append) // values and messages may be large: let them be collected
 	clear(e.Send)
 	clear(e.SendAfterSync)
 	e.Append, e.Save = e.Append[:0], false
@@ -175,17 +175,22 @@ func (n *Node) onTimers() {
 		n.tickMaster()
 		return
 	}
-	if len(n.proposer.carried) > 0 && n.now >= n.proposer.carriedUntil {
+	if n.now >= n.carriedWake() {
 		n.failCarried()
 	}
 }
 
+// carriedWake is when the carried requests fail; Never if there are none, or this node leads again.
+func (n *Node) carriedWake() Instant {
+	if len(n.proposer.carried) == 0 || n.proposer.role == RoleMaster {
+		return Never
+	}
+	return n.proposer.carriedUntil
+}
+
 // nextWake is the earliest timer that is still to come.
 func (n *Node) nextWake() Instant {
-	wake := min(n.identity.probeAt, n.learner.fetchDeadline, n.reportWake())
-	if len(n.proposer.carried) > 0 && n.proposer.role != RoleMaster {
-		wake = min(wake, n.proposer.carriedUntil)
-	}
+	wake := min(n.identity.probeAt, n.learner.fetchDeadline, n.reportWake(), n.carriedWake())
 	switch n.proposer.role {
 	case RoleBlank, RoleLearner:
 		wake = min(wake, n.releaseWake())
@@ -202,14 +207,14 @@ func (n *Node) nextWake() Instant {
 	return wake
 }
 
-// onDurable takes in that the log survived up to a position.
+// onDurable notes that the log survived up to a position.
 func (n *Node) onDurable(through Position) {
 	if through > n.log.lastPosition {
 		assertf("durable through %d, only %d appended", through, n.log.lastPosition)
 	}
 	n.log.durableThrough(through)
 	n.trace(Event{Action: ActSync})
-	n.identityDurable()
+	n.onIdentityDurable()
 	switch n.proposer.role {
 	case RoleCandidate:
 		n.countOwnPromise()

@@ -37,7 +37,8 @@ type poll struct {
 	commit Instance
 }
 
-// maxOrderedBytes bounds the membership that orders lead to: a lost disk must still find room.
+// maxOrderedBytes bounds the membership that orders lead to: the change that replaces a lost disk
+// must still fit.
 const maxOrderedBytes = MaxMembershipBytes - 700
 
 var reasonTooLong = fmt.Sprintf("a cluster has at most %d members, whose names and addresses take at most %d bytes: make room with arakoon member remove",
@@ -152,7 +153,7 @@ func (n *Node) addLearner(o Order) Outcome {
 	case !known:
 		m.Learners = withMember(m.Learners, Member{Name: name, Datacentre: o.Node.Datacentre, Witness: o.Node.Witness, Address: o.Node.Address})
 	}
-	if reason := m.noRoomFor(*m.Find(name), o.Old); reason != "" {
+	if reason := m.whyCannotAdd(*m.Find(name), o.Old); reason != "" {
 		return refusedFor(reason)
 	}
 	if o.Verb == VerbAddLearner {
@@ -162,8 +163,9 @@ func (n *Node) addLearner(o Order) Outcome {
 	return n.proposeOrderIfViable(o, m, Change{Out: o.Old, In: *m.Find(name)})
 }
 
-// noRoomFor says why m can't have a new member of its own, which may replace old; "" if it can.
-func (m Membership) noRoomFor(added Member, old string) string {
+// whyCannotAdd says why m, which lists a new member that may replace old, is not allowed; "" if it
+// is.
+func (m Membership) whyCannotAdd(added Member, old string) string {
 	for _, v := range slices.Concat(m.Voters, m.Learners) {
 		if v.Address != "" && v.Address == added.Address && v.Name != added.Name && v.Name != old {
 			return fmt.Sprintf("%s has the address of %s: correct its section, or arakoon member replace %[2]s %[1]s", added.Name, v.Name)
@@ -179,7 +181,7 @@ func (n *Node) pendingVote(name string) Outcome {
 	return pending(name + ": " + cmp.Or(n.whyNoVoteYet(name), awaitsEntry))
 }
 
-// proposeOrder proposes a membership, if there is room now.
+// proposeOrder proposes a membership if that is possible now; the operator repeats the order.
 func (n *Node) proposeOrder(m Membership) Outcome {
 	if m.encodedBytes() > MaxMembershipBytes {
 		return refusedFor(reasonTooLong)
@@ -193,14 +195,14 @@ func (n *Node) proposeOrder(m Membership) Outcome {
 // proposeOrderIfViable proposes m if the cluster can go on after change c, with the voters that answer
 // within half a lease period from now.
 func (n *Node) proposeOrderIfViable(o Order, m Membership, c Change) Outcome {
-	if reason := n.unviable(c, n.identity.voters); reason != "" {
+	if reason := n.whyUnviable(c, n.identity.voters); reason != "" {
 		return refusedFor(reason)
 	}
 	p := &n.proposer.admissions.poll
 	if !o.Repeated || p.since == 0 || n.now > p.since.Add(2*n.cfg.LeasePeriod) {
 		*p, n.lease.heartbeatAt = poll{n.now, n.learner.commit}, n.now
 	}
-	switch reason := n.unviableNow(c, n.answering(p.since, p.commit)); {
+	switch reason := n.whyUnviableNow(c, n.answering(p.since, p.commit)); {
 	case reason == "":
 		return n.proposeOrder(m)
 	case n.now < p.since.Add(n.cfg.LeasePeriod/2):
@@ -211,20 +213,20 @@ func (n *Node) proposeOrderIfViable(o Order, m Membership, c Change) Outcome {
 }
 
 // answering returns this master and the voters that have granted a round which left at since or
-// later, and that hold an instance, but for a window.
+// later, and that hold an instance, to within a window.
 func (n *Node) answering(since Instant, holding Instance) SeatSet {
 	seats := SeatSet(0).With(n.cfg.Self)
 	for _, seat := range n.identity.otherVoters {
-		if h := &n.proposer.progress[seat]; h.grantedAt != 0 && h.grantedAt >= since && h.match+n.alpha() >= holding {
+		if p := &n.proposer.progress[seat]; p.grantedAt != 0 && p.grantedAt >= since && p.match+n.alpha() >= holding {
 			seats = seats.With(seat)
 		}
 	}
 	return seats
 }
 
-// unviable says why the cluster could not make a change, or not go on after it, if only these
+// whyUnviable says why the cluster could not make a change, or not go on after it, if only these
 // voters and the one that enters are up; "" if it could.
-func (n *Node) unviable(c Change, up SeatSet) string {
+func (n *Node) whyUnviable(c Change, up SeatSet) string {
 	after := n.members.withChange(c)
 	live := slices.DeleteFunc(slices.Clone(after.Voters), func(v Member) bool { return v.Name != c.In.Name && !up.Has(n.SeatOf(v.Name)) })
 	down := namesOf(slices.DeleteFunc(slices.Clone(n.members.Voters), func(v Member) bool { return up.Has(n.SeatOf(v.Name)) }))
@@ -242,25 +244,25 @@ func (n *Node) unviable(c Change, up SeatSet) string {
 		return "no live node that may lead would be left: witnesses can't, nor those that master = … leaves out. Change that option, or first arakoon member add another node"
 	case n.identity.genesis.Rule == RuleLocality:
 		before := slices.DeleteFunc(slices.Clone(n.members.Voters), func(v Member) bool { return slices.Contains(down, v.Name) })
-		return cmp.Or(n.unviableDatacentre(after.Voters, live), n.unviableDatacentre(n.members.Voters, before))
+		return cmp.Or(n.whyDatacentreUnviable(after.Voters, live), n.whyDatacentreUnviable(n.members.Voters, before))
 	default:
 		return ""
 	}
 }
 
-// unviableNow is unviable for voters that have answered. If this master leaves, another node must have
+// whyUnviableNow is whyUnviable for voters that have answered. If this master leaves, another node must have
 // said that it could lead: its own file may forbid what the log allows.
-func (n *Node) unviableNow(c Change, up SeatSet) string {
-	fit := func(seat Seat) bool { return up.Has(seat) && n.proposer.progress[seat].ready }
-	led := c.Out != n.NameOf(n.cfg.Self) || c.In.Name != "" && n.mayLead(c.In) || slices.ContainsFunc(n.identity.otherVoters, fit)
-	if reason := n.unviable(c, up); reason != "" || led {
+func (n *Node) whyUnviableNow(c Change, up SeatSet) string {
+	ready := func(seat Seat) bool { return up.Has(seat) && n.proposer.progress[seat].ready }
+	led := c.Out != n.NameOf(n.cfg.Self) || c.In.Name != "" && n.mayLead(c.In) || slices.ContainsFunc(n.identity.otherVoters, ready)
+	if reason := n.whyUnviable(c, up); reason != "" || led {
 		return reason
 	}
 	return "no other node is ready to lead: arakoon status shows which lag, or have a file that doesn't let them"
 }
 
-// unviableDatacentre says which datacentre of these voters could not do what the locality rule asks.
-func (n *Node) unviableDatacentre(voters, live []Member) string {
+// whyDatacentreUnviable says which datacentre of these voters could not do what the locality rule asks.
+func (n *Node) whyDatacentreUnviable(voters, live []Member) string {
 	for _, v := range voters {
 		dc := v.Datacentre
 		switch {

@@ -2,9 +2,9 @@ package core
 
 import "time"
 
-// Who may lead, and who should: witnesses and learners never stand;
-// a forced master leaves everybody else out; preferred nodes take mastership
-// back when they are ready, and go first when nobody leads.
+// Which nodes may lead, and which should. Witnesses and learners never campaign. Config.Masters
+// leaves all other nodes out. Preferred nodes take mastership back when they are ready, and go first
+// when there is no master.
 
 // allowsMaster reports whether the configuration lets a seat lead.
 func (c *Config) allowsMaster(s Seat) bool {
@@ -33,14 +33,13 @@ func (c *Config) electable(voters SeatSet) SeatSet {
 
 func (n *Node) electable() SeatSet { return n.cfg.electable(n.identity.voters &^ n.members.witnesses) }
 
-// onlyElectable reports whether nobody but this node may ever lead: it needn't keep
-// away for anybody.
+// onlyElectable reports whether no other node may ever lead, so that this one need not abstain.
 func (n *Node) onlyElectable() bool { return n.electable() == SeatSet(0).With(n.cfg.Self) }
 
 // readyToLead reports whether this node could lead, time and grants apart.
 func (n *Node) readyToLead() bool { return !n.learner.installing && n.eligibleToLead() }
 
-// eligibleToLead is able without regard to a snapshot that is being installed.
+// eligibleToLead is readyToLead without regard to a snapshot that is being installed.
 func (n *Node) eligibleToLead() bool {
 	return n.electable().Has(n.cfg.Self) && n.identity.member != 0 && n.identity.allAdopted() && n.votes() &&
 		n.learner.commit+1 >= n.members.Epoch && !n.learner.rebuilding && n.Verdict() != VerdictDiverged
@@ -48,9 +47,9 @@ func (n *Node) eligibleToLead() bool {
 
 // readiness is what a follower knows about its own readiness to lead.
 type readiness struct {
-	readySince Instant // ready without a break since; Never: it isn't
-	// declined: dropped by an operator's hand, a preferred node doesn't ask for
-	// mastership until it has led again or is restarted.
+	readySince Instant // since when it has been ready without a break; Never: it isn't ready
+	// declined says that an operator took mastership from this node. Even if preferred, it doesn't
+	// ask for it until it has led again or is restarted.
 	declined bool
 	// failedTerms counts the ballots of a preferred node since it last got something chosen. One
 	// whose large messages don't pass would else take mastership again and again, each time
@@ -58,35 +57,35 @@ type readiness struct {
 	failedTerms int
 }
 
-// maxPreferredBackoff bounds, as a power of two, how much longer it waits for that.
+// maxPreferredBackoff is how often failedTerms doubles the wait of a preferred node.
 const maxPreferredBackoff = 6
 
-// updateReadiness looks, at a heartbeat, whether this node could take over: it may
-// lead, and holds and has applied what is chosen, but for a window. alone says
-// that it heard no master for a while before.
-func (n *Node) updateReadiness(commit Instance, alone bool) bool {
-	fit := n.readyToLead() && n.learner.commit+n.alpha() >= commit && n.learner.applied+2*n.alpha() >= n.learner.commit
+// updateReadiness reports, at a heartbeat, whether this node could take over: it may lead, and holds
+// and has applied what is chosen, to within a window. afterSilence says that it heard no master for
+// a while, which counts as a break.
+func (n *Node) updateReadiness(commit Instance, afterSilence bool) bool {
+	ready := n.readyToLead() && n.learner.commit+n.alpha() >= commit && n.learner.applied+2*n.alpha() >= n.learner.commit
 	switch {
-	case !fit:
+	case !ready:
 		n.election.readiness.readySince = Never
-	case alone || n.election.readiness.readySince == Never:
+	case afterSilence || n.election.readiness.readySince == Never:
 		n.election.readiness.readySince = n.now
 	}
-	return fit
+	return ready
 }
 
 // wantsToLead reports whether this node asks for mastership in its heartbeat answers.
 func (n *Node) wantsToLead() bool {
-	f := &n.election.readiness
-	if !n.cfg.Preferred.Has(n.cfg.Self) || f.declined || f.readySince == Never {
+	r := &n.election.readiness
+	if !n.cfg.Preferred.Has(n.cfg.Self) || r.declined || r.readySince == Never {
 		return false
 	}
-	return n.now >= f.readySince.Add(n.cfg.stableFor()<<min(f.failedTerms, maxPreferredBackoff))
+	return n.now >= r.readySince.Add(n.cfg.stableFor()<<min(r.failedTerms, maxPreferredBackoff))
 }
 
-// handOverToPreferred is the master's answer to a preferred node that wants to lead. A
-// preferred master keeps its place; so two of them don't hand it to and fro. Both
-// must agree that the seat is preferred, or different configurations would.
+// handOverToPreferred is the master's answer to a preferred node that wants to lead. A preferred
+// master stays, and the master's own configuration must prefer the other node. Otherwise two nodes
+// could hand mastership back and forth.
 func (n *Node) handOverToPreferred(from Seat) {
 	if n.cfg.Preferred.Has(n.cfg.Self) || !n.cfg.Preferred.Has(from) {
 		return
@@ -97,7 +96,7 @@ func (n *Node) handOverToPreferred(from Seat) {
 	}
 }
 
-// delayForPreferred is how much longer a node waits before it stands so that a preferred
+// delayForPreferred is how much longer a node waits before it campaigns so that a preferred
 // one may go first; none is owed to the master whose lease just ran out.
 func (n *Node) delayForPreferred() time.Duration {
 	if n.cfg.Preferred.Has(n.cfg.Self) {

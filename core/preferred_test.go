@@ -27,7 +27,7 @@ func (s *solo) beat(d time.Duration, commit Instance) bool {
 	return reply.Wants
 }
 
-func TestWish_OnlyAfterTwoPeriodsOfBeingFit(t *testing.T) {
+func TestWantsToLead_OnlyAfterTwoPeriodsOfBeingReady(t *testing.T) {
 	s := preferred(t)
 	for range 9 {
 		require.False(t, s.beat(testLease/5, 0))
@@ -35,7 +35,7 @@ func TestWish_OnlyAfterTwoPeriodsOfBeingFit(t *testing.T) {
 	require.True(t, s.beat(testLease/5, 0))
 }
 
-func TestWish_TheConfiguredTimeCounts(t *testing.T) {
+func TestWantsToLead_TheConfiguredTimeCounts(t *testing.T) {
 	s := preferred(t)
 	s.n.cfg.StableFor = time.Second
 	require.False(t, s.beat(time.Second/3, 0))
@@ -43,7 +43,7 @@ func TestWish_TheConfiguredTimeCounts(t *testing.T) {
 	require.True(t, s.beat(time.Second/2, 0))
 }
 
-func TestWish_EveryBreakStartsTheTimeAnew(t *testing.T) {
+func TestWantsToLead_EveryBreakStartsTheTimeAnew(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		spoil func(*solo)
@@ -74,7 +74,7 @@ func TestWish_EveryBreakStartsTheTimeAnew(t *testing.T) {
 	}
 }
 
-func TestWish_NotOfWhoIsNotPreferred(t *testing.T) {
+func TestWantsToLead_OnlyIfPreferred(t *testing.T) {
 	s := preferred(t)
 	s.n.cfg.Preferred = 0b100
 	for range 20 {
@@ -89,7 +89,7 @@ func (s *solo) wish() {
 		Commit: s.n.Commit(), Fit: true, Wants: true})
 }
 
-func TestWish_IsGrantedByAMasterThatIsNotPreferredItself(t *testing.T) {
+func TestWantsToLead_IsGrantedByAMasterThatIsNotPreferredItself(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		preferred SeatSet
@@ -109,7 +109,7 @@ func TestWish_IsGrantedByAMasterThatIsNotPreferredItself(t *testing.T) {
 	}
 }
 
-func TestWish_ThatCameToNothingIsNotGrantedAgainAtOnce(t *testing.T) {
+func TestWantsToLead_ThatCameToNothingIsNotGrantedAgainAtOnce(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	s.n.cfg.Preferred = 0b010
 	s.step(Propose{Ticket: 1, Value: val("x")}) // never accepted by n1 nor n2
@@ -139,7 +139,7 @@ func TestConfig_SomebodyMustBeAbleToLead(t *testing.T) {
 	}
 }
 
-func TestStanding_WhoIsNotPreferredLetsOthersGoFirst(t *testing.T) {
+func TestCampaign_ANodeThatIsNotPreferredLetsOthersGoFirst(t *testing.T) {
 	s := granted(t)
 	s.n.cfg.Preferred = 0b010
 	require.Zero(t, s.n.delayForPreferred(), "the master whose lease ran out is owed nothing")
@@ -152,7 +152,7 @@ func TestStanding_WhoIsNotPreferredLetsOthersGoFirst(t *testing.T) {
 }
 
 // A preferred node whose accepts get lost was handed mastership every few lease periods, for ever.
-func TestWish_WaitsLongerAfterBallotsInVain(t *testing.T) {
+func TestWantsToLead_WaitsLongerAfterFailedTerms(t *testing.T) {
 	s := preferred(t)
 	s.n.cfg.StableFor = testLease
 	wait := func(vain int) time.Duration {
@@ -174,7 +174,7 @@ func TestWish_WaitsLongerAfterBallotsInVain(t *testing.T) {
 	require.Zero(t, s.n.election.readiness.failedTerms)
 }
 
-func TestWish_HavingLedItStartsAnew(t *testing.T) {
+func TestWantsToLead_HavingLedItStartsAnew(t *testing.T) {
 	s := preferred(t)
 	s.beat(testLease/5, 0)
 	s.n.election.readiness.declined = true // dropped by hand

@@ -12,27 +12,27 @@ type proposer struct {
 	// As a master.
 	first    Instance   // the first instance that ballot proposes
 	barrier  Instance   // the control entry of this ballot; reads and updates wait for it
-	inFlight []proposal // props[k] is instance commit+1+k in ballot
+	inFlight []proposal // inFlight[k] is instance commit+1+k in ballot
 	backlog  []Entry    // still to be proposed: what promises reported, then the barrier
 	pace     pace
 	// noticeAt is when the commit index goes out alone if nothing carries it.
 	noticeAt Instant
 
-	// carried are proposals of a ballot that this node left to stand in a higher one:
-	// their clients wait for its barrier, or until carriedUntil (lift.go).
+	// carried are proposals of a ballot that this node left to campaign in a higher one. Their
+	// clients wait for the new barrier, or until carriedUntil (stepdown.go).
 	carried      []Proposed
 	carriedUntil Instant
 
 	bump ballotBump
 
-	progress   []progress // by seat, while master: who could take over
+	progress   []progress // by seat; nil unless this node is master
 	handOver   handOver   // under way
 	admissions admissions
 }
 
 // proposal is one instance in flight.
 type proposal struct {
-	votes      SeatSet // durable in this ballot
+	votes      SeatSet // the voters that hold it durably in this ballot
 	requestID  Ticket
 	proposedAt Instant
 }
@@ -74,8 +74,8 @@ func (n *Node) inFlight(kind byte) bool {
 	return slices.ContainsFunc(n.acceptor.accepted[:len(n.proposer.inFlight)], func(e acceptedEntry) bool { return e.value.Kind() == kind })
 }
 
-// Fits says whether a value of so many bytes may be proposed beside those in flight;
-// beside none any may.
+// Fits reports whether a value of so many bytes may be proposed beside those in flight. With none in
+// flight, any value fits.
 func (n *Node) Fits(bytes int) bool {
 	return n.acceptor.fits(n.nextInstance(), bytes, n.cfg.FlightBytes)
 }
@@ -92,7 +92,7 @@ func (n *Node) onPropose(in Propose) {
 }
 
 // proposeNext accepts v for the next instance on this node; the caller sends it.
-func (n *Node) proposeNext(v Value, t Ticket) Instance {
+func (n *Node) proposeNext(v Value, id Ticket) Instance {
 	i := n.nextInstance()
 	if i > n.proposable() {
 		assertf("proposing instance %d, with voters that are known through %d", i, n.proposable())
@@ -101,9 +101,9 @@ func (n *Node) proposeNext(v Value, t Ticket) Instance {
 	if v.Kind() == KindLocality {
 		n.locality.lastWaiver = i
 	}
-	n.proposer.inFlight = append(n.proposer.inFlight, proposal{requestID: t, proposedAt: n.now})
-	if t != 0 {
-		n.effects.Proposed = append(n.effects.Proposed, Proposed{t, n.proposer.ballot, i})
+	n.proposer.inFlight = append(n.proposer.inFlight, proposal{requestID: id, proposedAt: n.now})
+	if id != 0 {
+		n.effects.Proposed = append(n.effects.Proposed, Proposed{id, n.proposer.ballot, i})
 	}
 	n.trace(Event{Action: ActPropose, Ballot: n.proposer.ballot, Instance: i, Digest: v.Digest()})
 	return i
@@ -168,13 +168,13 @@ func (n *Node) sendProposed(from Instance, values []Value) {
 	}
 }
 
-// reclaimRequest returns the ticket of the client whose proposal an entry is, 0 if nobody
-// here waits for it. The ballot tells: another client's value may have the same bytes.
+// reclaimRequest returns the request id of the carried proposal that an entry holds, 0 if there is
+// none. It goes by the ballot: another client's value may have the same bytes.
 func (n *Node) reclaimRequest(e Entry) Ticket {
-	for k, l := range n.proposer.carried {
-		if l.Instance == e.Instance && l.Ballot == e.Ballot {
+	for k, c := range n.proposer.carried {
+		if c.Instance == e.Instance && c.Ballot == e.Ballot {
 			n.proposer.carried = slices.Delete(n.proposer.carried, k, k+1)
-			return l.Ticket
+			return c.Ticket
 		}
 	}
 	return 0
@@ -243,10 +243,11 @@ func (n *Node) sendCommitNotice() {
 	n.broadcast(&Accept{B: n.proposer.ballot, First: n.proposer.first, Commit: n.learner.commit, From: n.learner.commit + 1})
 }
 
-// resend sends a peer again what it didn't hold when it answered a heartbeat
-// that left after the proposal did: at most a window. If it held all, it votes again.
-func (n *Node) resend(to Seat, held Instance, asOf Instant) {
-	from := max(held, n.learner.commit) + 1
+// resend sends a peer the proposals above match that are older than the heartbeat it answered, which
+// left at asOf: at most a window. If the peer has them all and its vote is missing, it is asked to
+// vote again.
+func (n *Node) resend(to Seat, match Instance, asOf Instant) {
+	from := max(match, n.learner.commit) + 1
 	base := n.learner.commit + 1
 	m := &Accept{B: n.proposer.ballot, First: n.proposer.first, Commit: n.learner.commit, From: from}
 	for i := from; int(i-base) < len(n.proposer.inFlight); i++ {
@@ -275,11 +276,10 @@ func (n *Node) stepDown() {
 	n.proposer.role = n.restingRole()
 }
 
-// leaveBallot ends whatever this node does in its ballot; the tickets of the
-// instances in flight stay in left.
+// leaveBallot ends whatever this node does in its ballot. The requests in flight move to carried.
 func (n *Node) leaveBallot() {
-	left := n.proposer.role
-	if left == RoleMaster {
+	oldRole := n.proposer.role
+	if oldRole == RoleMaster {
 		for k, p := range n.proposer.inFlight {
 			if p.requestID != 0 {
 				n.proposer.carried = append(n.proposer.carried, Proposed{p.requestID, n.proposer.ballot, n.learner.commit + 1 + Instance(k)})
@@ -298,15 +298,15 @@ func (n *Node) leaveBallot() {
 	n.lease.revoke()
 	n.election.clear()
 	n.proposer.role = n.restingRole()
-	if left >= RoleCandidate {
+	if oldRole >= RoleCandidate {
 		n.trace(Event{Action: ActStepDown, Ballot: n.proposer.ballot})
 	}
 }
 
 // failCarried tells the clients that waited for a higher ballot that none came.
 func (n *Node) failCarried() {
-	for _, l := range n.proposer.carried {
-		n.effects.Failed = append(n.effects.Failed, Failure{l.Ticket, OutcomeUnknown})
+	for _, c := range n.proposer.carried {
+		n.effects.Failed = append(n.effects.Failed, Failure{c.Ticket, OutcomeUnknown})
 	}
 	n.proposer.carried = n.proposer.carried[:0]
 }

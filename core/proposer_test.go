@@ -33,7 +33,7 @@ func TestMaster_LeavesItsBallotWhoeverTellsThatMoreIsChosen(t *testing.T) {
 }
 
 // Its clients wait for the next ballot's barrier, or for one lease period.
-func TestMaster_WhoLeavesForAHigherBallotAnswersItsClientsInTime(t *testing.T) {
+func TestMaster_ThatLeavesForAHigherBallotAnswersItsClientsInTime(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	s.step(Propose{Ticket: 7, Value: val("x")})
 	require.Equal(t, []Proposed{{7, s.n.Ballot(), 2}}, s.eff.Proposed)
@@ -53,7 +53,7 @@ func TestMaster_WhoLeavesForAHigherBallotAnswersItsClientsInTime(t *testing.T) {
 }
 
 // Another client may have asked another master for the same, in the same bytes.
-func TestMaster_WhoStandsInAHigherBallotKnowsItsClientsValueByTheBallot(t *testing.T) {
+func TestMaster_ThatCampaignsInAHigherBallotKnowsItsClientsValueByTheBallot(t *testing.T) {
 	for _, others := range []bool{false, true} {
 		s := newSolo(t, Restored{}).reign()
 		first, between := s.n.Ballot(), Ballot{Round: s.n.Ballot().Round + 1, Member: 3}
@@ -89,7 +89,7 @@ func TestMaster_WhoseStateBecomesASnapshotAnswersTheClientsThatItLeft(t *testing
 	require.Equal(t, []Failure{{7, OutcomeUnknown}}, s.eff.Failed)
 }
 
-func TestRoom_IsAMastersAndAWindow(t *testing.T) {
+func TestFreeSlots_OnlyAMasterHasThemAndAtMostAWindow(t *testing.T) {
 	s := newSolo(t, Restored{})
 	require.Zero(t, s.n.Room())
 	s.step(Propose{Ticket: 7, Value: val("x")})
@@ -179,7 +179,7 @@ func TestRebuild_ACandidateGivesUp(t *testing.T) {
 }
 
 // A master that steps down answers every client at once: the outcome is unknown.
-func TestMaster_WhoStepsDownFailsItsClientsOnce(t *testing.T) {
+func TestMaster_ThatStepsDownFailsItsClientsOnce(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	s.step(Propose{Ticket: 7, Value: val("x")})
 	s.step(Freeze{}) // nobody waits for it

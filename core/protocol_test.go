@@ -128,7 +128,7 @@ func TestMasterWhoseDiskHangs_GivesUpAndAHealthyNodeLeads(t *testing.T) {
 	c.until("a healthy node leads", 15*time.Second, func() bool { return c.master() != nil && c.master() != m })
 }
 
-func TestLift_APromiseAboveTheMastersHeals(t *testing.T) {
+func TestBallotBump_APromiseAboveTheMastersHeals(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()
 	voter := c.hosts[(m.cfg.Self+1)%3]
@@ -256,7 +256,7 @@ func TestLateBlankAnswers_DoNotMakeASecondHistory(t *testing.T) {
 
 // A peer that is about to adopt a genesis has none yet, and is not blank either:
 // taken for blank, it would help the wiped first voter to found a second history.
-func TestFirstBoot_WhoIsAdoptingIsNotBlank(t *testing.T) {
+func TestFirstBoot_AnAdoptingNodeIsNotBlank(t *testing.T) {
 	c := newCluster(t, 3)
 	first := c.hosts[0]
 	answer := func(from Seat, blank bool) {

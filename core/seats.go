@@ -59,8 +59,8 @@ func (n *Node) meet(name string) Seat {
 	return seat
 }
 
-// freeSeat adds a seat to the table. Of a full one it takes that of the node that has been
-// silent for longest and is no member, the last of them.
+// freeSeat adds a seat to the table. If the table is full, it reuses the seat of the non-member that
+// has been silent for longest; among equals, the last.
 func (n *Node) freeSeat() Seat {
 	if len(n.cfg.Seats) < MaxSeats {
 		n.cfg.Seats, n.learner.peers = append(n.cfg.Seats, SeatConfig{}), append(n.learner.peers, peer{})

@@ -73,9 +73,9 @@ func withName(names []string, name string, in bool) (out []string) {
 	return out
 }
 
-// InForce returns the setting by which instance i, above s.At, is decided. At a boundary the
-// waiver of a datacentre ends with its last voter, or a later one of that name would begin
-// waived; a provisional one ends with a new voter there.
+// InForce returns the setting by which instance i, above s's own, is decided. At a boundary the
+// waiver of a datacentre ends with its last voter, or a later datacentre of that name would begin
+// waived; a provisional waiver ends with a new voter there.
 func (s Setting) InForce(i Instance) Setting {
 	c := s.Members.Change
 	if !c.dueAt(i) {

@@ -1,8 +1,7 @@
 package core
 
-// State transfer: what a node does that lacks chosen entries which its peers'
-// logs hold no more. Core decides whom to ask and when a snapshot
-// counts; the bytes pass by it, from host to host.
+// State transfer: what a node does that lacks chosen entries which its peers' logs hold no more.
+// Core decides which peer to ask and when a snapshot counts; the bytes go from host to host.
 
 // SnapshotSource asks the host to install a snapshot from a seat, which offered
 // one at Instance (0: its newest). The host answers with Installing, then with
@@ -12,9 +11,9 @@ type SnapshotSource struct {
 	Instance Instance
 }
 
-// onSnapshotOffer: a peer's log begins above what this node asked for. Never for
-// a master or a candidate: what they count must be their own. A node that only asks whether it
-// may stand stops asking and takes the snapshot; else, without a master, it would ask for ever.
+// onSnapshotOffer handles the answer of a peer whose log begins above what this node asked for. A
+// master or candidate ignores it: a master commits only what it has counted itself. A node in its
+// pre-vote gives that up for the snapshot; else, without a master, it would repeat it for ever.
 func (n *Node) onSnapshotOffer(from Seat, m *SnapshotOffer) {
 	n.learner.peers[from].commit = max(n.learner.peers[from].commit, m.Commit)
 	if n.learner.installing || n.proposer.role >= RoleCandidate || m.Instance <= n.learner.applied {
@@ -25,9 +24,8 @@ func (n *Node) onSnapshotOffer(from Seat, m *SnapshotOffer) {
 	n.effects.Install = append(n.effects.Install, SnapshotSource{From: from, Instance: m.Instance})
 }
 
-// onInstalling notes that the host is installing a snapshot, or gave it up. As
-// long as it does, this node fetches nothing and doesn't stand; it may have stood up
-// in the very Step that took the offer.
+// onInstalling notes that the host is installing a snapshot, or gave it up. Meanwhile this node
+// neither fetches nor campaigns; a campaign may have begun in the very Step that handled the offer.
 func (n *Node) onInstalling(on bool) {
 	n.learner.installing = on
 	if on {
@@ -37,7 +35,7 @@ func (n *Node) onInstalling(on bool) {
 	}
 }
 
-// withdraw leaves the ballot that this node leads or stands in, if any.
+// withdraw ends this node's mastership or campaign, if any.
 func (n *Node) withdraw() {
 	switch {
 	case n.proposer.role == RoleMaster:
@@ -47,9 +45,9 @@ func (n *Node) withdraw() {
 	}
 }
 
-// onRebuild: the state machine was thrown away, and the log begins too late to
-// replay it. Until a snapshot is installed this node votes, promises and grants,
-// for its log is right, but neither stands nor serves.
+// onRebuild notes that the state machine was thrown away, and the log begins too late to replay it.
+// Until a snapshot is installed this node votes, promises and grants, since its log is right, but
+// neither campaigns nor serves.
 func (n *Node) onRebuild() {
 	n.withdraw()
 	n.forgetDigests()
@@ -57,8 +55,8 @@ func (n *Node) onRebuild() {
 	n.learner.fetchDeadline = n.now
 }
 
-// onInstalled: the state machine is now what every node had after instance
-// Through, durably (spec: InstallSnapshot). Own entries above it stay.
+// onInstalled notes that the state machine is now, durably, what every node had after instance
+// Through (spec: InstallSnapshot). Accepted entries above it stay.
 func (n *Node) onInstalled(in Installed) {
 	if n.proposer.role >= RoleAsking {
 		assertf("%v installs a snapshot", n.proposer.role)
@@ -69,7 +67,7 @@ func (n *Node) onInstalled(in Installed) {
 	n.learner.installing, n.learner.rebuilding = false, false
 	n.learner.applied = in.Through
 	n.forgetDigests()
-	n.failCarried() // what the snapshot covers is applied by nobody here, and so answered by nobody
+	n.failCarried() // apply will never see, and so never answer, what the snapshot covers
 	if s, err := DecodeSetting(in.Setting); err == nil {
 		n.adoptSetting(s)
 	} else {
@@ -82,10 +80,10 @@ func (n *Node) onInstalled(in Installed) {
 	n.saveHardState()
 	n.trace(Event{Action: ActInstall, Instance: in.Through})
 	if more {
-		n.everybodyAdopted()
+		n.noteAllAdopted()
 		n.unpark(n.acceptor.promised)
 	}
-	n.learner.fetchDeadline = n.now // nobody tells a learner: it goes on asking
+	n.learner.fetchDeadline = n.now // a learner gets no heartbeats, so it goes on asking
 	n.fetchMore(n.learner.source)
 }
 

@@ -18,7 +18,7 @@ func TestSnapshot_AnOfferIsTakenUpByFollowersOnly(t *testing.T) {
 	require.Empty(t, m.eff.Install, "what a master counts must be its own")
 }
 
-func TestSnapshot_WhoAsksSitsDownForIt(t *testing.T) {
+func TestSnapshot_EndsAPreVote(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.wait(time.Minute)
 	require.Equal(t, RoleAsking, s.n.Role())
@@ -34,7 +34,7 @@ func TestSnapshot_AnOlderOneThanTheOwnStateIsIgnored(t *testing.T) {
 	require.Empty(t, s.eff.Install)
 }
 
-func TestSnapshot_WhileOneIsInstalledNothingIsFetchedAndNobodyStands(t *testing.T) {
+func TestSnapshot_WhileOneIsInstalledNothingIsFetchedAndNobodyCampaigns(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Commit: 5}})
 	s.step(Installing{On: true})
 	s.hear(1, &Heartbeat{B: b1, Round: 1, Period: testLease, Commit: 90, Last: 90})
@@ -47,9 +47,9 @@ func TestSnapshot_WhileOneIsInstalledNothingIsFetchedAndNobodyStands(t *testing.
 	require.Equal(t, Instance(6), sent[*Fetch](s.eff.Send).From, "it goes on where it was")
 }
 
-// A node that was stopped for long takes the offer that waited and stands up, all in
+// A node that was stopped for long takes the offer that waited and campaigns, all in
 // one Step; its host begins to install before anybody has answered.
-func TestSnapshot_WhoStoodUpInTheStepOfTheOfferSitsDown(t *testing.T) {
+func TestSnapshot_EndsACampaignBegunInTheStepOfTheOffer(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.now = s.now.Add(time.Minute)
 	s.hear(1, &SnapshotOffer{Instance: 50, Commit: 60})
@@ -108,7 +108,7 @@ func TestSnapshot_WhatWasParkedBehindItIsAccepted(t *testing.T) {
 	require.Equal(t, Instance(9), s.n.Last())
 }
 
-func TestRebuild_VotesAndGrantsButNeitherStandsNorLeads(t *testing.T) {
+func TestRebuild_VotesAndGrantsButNeitherCampaignsNorLeads(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 9}, Applied: 9})
 	s.step(Rebuild{})
 	s.wait(time.Second)
@@ -185,7 +185,7 @@ func TestFreeze_IsProposedLikeAnyValue(t *testing.T) {
 
 // A source may say what it has and still send nothing of it. The master that is heard before
 // or meanwhile must not have it asked first again.
-func TestSnapshot_AVainSourceIsNotAskedAgainAtOnce(t *testing.T) {
+func TestSnapshot_ASilentSourceIsNotAskedAgainAtOnce(t *testing.T) {
 	for _, before := range []bool{true, false} {
 		s := newSolo(t, Restored{HardState: HardState{Commit: 5}})
 		beat := &Heartbeat{B: b1, Round: 1, Period: testLease, Commit: 90, Last: 90}

@@ -2,7 +2,7 @@ package core
 
 import "errors"
 
-// StateMachine is what a Replica drives: the store of one node, in memory tables
+// StateMachine is what a Replica drives: the store of one node, in memtables
 // over checkpoints on disk. It stands here, and not beside the Replica, so that
 // a store needs to know no more than this package.
 //
@@ -20,7 +20,7 @@ type StateMachine interface {
 	// Bind ties the state to the log directory of that incarnation: a new state takes
 	// it, and one that belongs to another is refused unless it was kept. Called once, before Apply.
 	Bind(incarnation Incarnation) error
-	// Grows says whether an update may need room on the disk: a node that is short
+	// Grows says whether an update may need space on the disk: a node that is short
 	// of it refuses those, and lets deletes pass.
 	Grows(update []byte) bool
 	// Admit says whether an update may enter the log: it looks at the update and at
@@ -46,12 +46,12 @@ type StateMachine interface {
 	// Dirty says that something was applied since the last freeze point. Not during
 	// Apply.
 	Dirty() bool
-	// Frozen returns the instance of the frozen state that waits to be written or
-	// is being written; 0: none. Not during Apply.
+	// Frozen returns the instance of the immutable memtable, which waits to be written or is being
+	// written; 0: there is none. Not during Apply.
 	Frozen() Instance
-	// Freeze freezes what there is, for a clean stop or an operator: it is no freeze
-	// point, and changes no digest. Not during Apply. False if a frozen state is
-	// there already, or both checkpoints are of the present state.
+	// Freeze makes the memtable immutable, for a clean stop or an operator: it is no freeze point,
+	// and changes no digest. Not during Apply. False if there is an immutable one already, or both
+	// checkpoints are of the present state.
 	Freeze() bool
 	// Need is an upper bound of what the running and the next checkpoint may add to
 	// the disk, in bytes. Not during Apply.
@@ -59,12 +59,11 @@ type StateMachine interface {
 	// Free returns how many bytes that disk has left, which may be another one than the
 	// log's. Any goroutine.
 	Free() (uint64, error)
-	// NextSlice hands out the next piece of background work: of the checkpoint of
-	// the frozen state, or of looking after the file. Nil: nothing to do. A frozen
-	// state is begun only if log says that its entries are durable there. One slice
-	// is out at a time, until FinishSlice takes it back, both also during Apply: what
-	// Apply and views read changes its place, not its content. An error other than
-	// disk.ErrFull means that the file must not be used any more.
+	// NextSlice hands out the next piece of background work: of the checkpoint of the immutable
+	// memtable, or of looking after the file. Nil: nothing to do. A checkpoint is begun only if log
+	// says that its entries are durable in the log. One slice is out at a time, until FinishSlice
+	// takes it back, both also during Apply: what Apply and views read changes its place, not its
+	// content. An error other than disk.ErrFull means that the file must not be used any more.
 	NextSlice(log bool) Slice
 	FinishSlice(s Slice) error
 	// Checkpoints returns the instances of the newest durable checkpoint and of the
@@ -98,8 +97,8 @@ func ReleaseResult(result any) {
 	}
 }
 
-// View is an immutable state for readers on any goroutine. It is counted: whoever
-// has one releases it once.
+// View is an immutable state for readers on any goroutine. It is reference-counted: each holder
+// releases it once.
 type View interface {
 	// Retain adds one to the count; false if it was zero, so that the view is gone.
 	Retain() bool

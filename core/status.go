@@ -1,6 +1,10 @@
 package core
 
-import "time"
+import (
+	"fmt"
+	"strings"
+	"time"
+)
 
 // What a host may look at; none of it is needed to carry Effects out.
 
@@ -13,8 +17,7 @@ func (n *Node) Ballot() Ballot { return n.proposer.ballot }
 // Promised returns the promised ballot, durable or not.
 func (n *Node) Promised() Ballot { return n.acceptor.promised }
 
-// Commit returns the commit index, Applied the applied instance, Last the
-// highest accepted one.
+// Commit returns the commit index.
 func (n *Node) Commit() Instance { return n.learner.commit }
 
 // Applied returns the last instance that the state machine has executed.
@@ -72,10 +75,9 @@ func (n *Node) Heard() Instance {
 	return heard
 }
 
-// Waits reports whether requests sent to this node now may be answered soon
-// though it doesn't lead yet: it is raising its ballot for the clients it had, or stands again
-// behind a boundary.
-// Not so where others before it got nothing chosen.
+// Waits reports whether requests should be queued here, since they may be answered soon. That holds
+// for a master, unless its last elections got nothing chosen; for a node that bumps its ballot while
+// clients wait; and for a master that campaigns to succeed itself after a boundary.
 func (n *Node) Waits() bool {
 	return n.proposer.role == RoleMaster && n.election.failedElections == 0 || len(n.proposer.carried) > 0 && n.now < n.proposer.carriedUntil ||
 		n.proposer.role == RoleCandidate && n.proposer.ballot == n.members.resumedBallot
@@ -87,3 +89,20 @@ const RefusedHistory = "another history of this cluster"
 
 // Refused returns how often foreign input was refused, by reason.
 func (n *Node) Refused() map[string]uint64 { return n.refusals }
+
+// String prints the node in one line: role, ballots, indexes, lease.
+func (n *Node) String() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s %v promised %v commit %d applied %d last %d", n.cfg.Seats[n.cfg.Self].Name,
+		n.proposer.role, n.acceptor.promised, n.learner.commit, n.learner.applied, n.acceptor.last())
+	if n.proposer.role >= RoleCandidate {
+		fmt.Fprintf(&b, " ballot %v in flight %d", n.proposer.ballot, len(n.proposer.inFlight))
+	}
+	if n.lease.grantEnd > n.now {
+		fmt.Fprintf(&b, " grants %v for %v", n.lease.grant, n.lease.grantEnd.Sub(n.now).Round(time.Millisecond))
+	}
+	if left := n.LeaseEnd().Sub(n.now); left > 0 {
+		fmt.Fprintf(&b, " lease %v", left.Round(time.Millisecond))
+	}
+	return b.String()
+}

@@ -128,7 +128,7 @@ func TestTour_AMasterThatMissedSomething(t *testing.T) {
 	n.reign()
 
 	// More is chosen than it knows, so another ballot was at work. It leaves its own for
-	// good, catches up, and only then stands again.
+	// good, catches up, and only then campaigns again.
 	n.hears(2, &Chosen{B: Ballot{1, 1}, Commit: 3}, `
 		is follower
 		-> n2  fetch 2..3`)
@@ -198,7 +198,7 @@ func TestTour_HandOver(t *testing.T) {
 	n.does(HandOver{To: 1, Ticket: 9}, `-> n1 n2  lease 1.1 round 2 for 2s, commit 1, last 2`)
 	n.synced(``)
 	// Then, in one step: no more reads, the ballot is left for good, everybody may drop
-	// its grant, and n1 stands without waiting for the lease to run out.
+	// its grant, and n1 campaigns without waiting for the lease to run out.
 	n.hears(1, &Accepted{B: Ballot{1, 1}, Through: 2, Commit: 1}, `
 		is follower
 		-> n1 n2  commit 1.1 through 2
@@ -213,7 +213,7 @@ func TestTour_HandOver(t *testing.T) {
 }
 
 func TestTour_TwoDatacentres(t *testing.T) {
-	// n0 and n1 stand in a, n2 in b; an update counts when b has it too.
+	// n0 and n1 are in a, n2 in b; an update counts when b has it too.
 	n := &tourist{solo: newSoloOf(t, twoSites(), Restored{})}
 	n.lead()
 	n.synced(``)

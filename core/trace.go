@@ -58,6 +58,7 @@ var actionNames = [...]string{"", "Start", "Promise", "Master", "Propose", "Acce
 	"Learn", "CatchUp", "LeaseReq", "Grant", "Hold", "StepDown", "Genesis", "Adopt", "Restart",
 	"Install", "Release", "HandOver", "Setting", "Follow", "Take", "Held", "Drop", "Switch"}
 
+// String returns the spec's name of the action.
 func (a Action) String() string { return actionNames[a] }
 
 // Role is what a node does at the moment. An acceptor doesn't care.
@@ -65,16 +66,17 @@ type Role uint8
 
 // The roles.
 const (
-	RoleBlank     Role = iota // no genesis yet: only says who it is
+	RoleBlank     Role = iota // no genesis yet: only exchanges identities
 	RoleLearner               // stores what is chosen, votes for nothing
 	RoleFollower              // votes, waits
-	RoleAsking                // asks whether a ballot would be promised
+	RoleAsking                // in the pre-vote: asks whether a ballot would be promised
 	RoleCandidate             // has promised itself, gathers promises
 	RoleMaster                // proposes; serves after its barrier
 )
 
 var roleNames = [...]string{"blank", "learner", "follower", "asking", "candidate", "master"}
 
+// String returns the role as status shows it.
 func (r Role) String() string { return roleNames[r] }
 
 // Restarted tells, for a node that has not stepped yet, what its TLog gave back.

@@ -27,10 +27,11 @@ const (
 // NewerError says that a cluster has gone on to a version that this build doesn't speak.
 type NewerError struct {
 	Cluster byte     // what the cluster speaks
-	Since   Instance // it has done so since; 0: from the beginning
+	Since   Instance // the instance that brought that version; 0: the cluster began with it
 	Speaks  byte     // the newest that this build speaks
 }
 
+// Error says which build to start.
 func (e *NewerError) Error() string {
 	since := "its beginning"
 	if e.Since != 0 {
@@ -66,9 +67,9 @@ func (n *Node) Version() (version byte, since Instance) {
 
 // checkVersion refuses what a node of a newer build has left in the directory: also a
 // version that may not have been chosen yet, for nobody could tell.
-func (n *Node) checkVersion(held []Entry) error {
+func (n *Node) checkVersion(accepted []Entry) error {
 	v, since := n.Version()
-	for _, e := range held {
+	for _, e := range accepted {
 		if needs := e.Value.Needs(); needs > v {
 			v, since = needs, e.Instance
 		}
@@ -94,8 +95,9 @@ type spoken struct {
 	heardAt Instant // heard last
 }
 
-// heardVersion notes what the sender of a message speaks: at least that in which it wrote. It
-// must know this node's incarnation: a stranger could have a voter locked out that speaks less.
+// heardVersion notes that the sender speaks at least the version of its message. The message must
+// name this node's incarnation, or a stranger could get the version raised and lock out an older
+// voter.
 func (n *Node) heardVersion(env *Envelope) {
 	if env.ToInc != n.cfg.Incarnation {
 		return
@@ -172,8 +174,8 @@ func (r *Record) Needs() (version byte, since Instance) {
 	}
 }
 
-// SaidIn reports whether a version has words for the whole message. What it hasn't is
-// not sent to a node that speaks no higher one: it would take it for damage.
+// SaidIn reports whether a version can express the whole message. If not, the message is not sent to
+// a node of that version, which would take it for damage.
 func (e *Envelope) SaidIn(version byte) bool {
 	if version >= Version {
 		return true

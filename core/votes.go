@@ -22,12 +22,13 @@ const (
 
 var voteWords = [...]string{"not heard of", "votes", "learner", "new disk", "older copy of its disk", "damaged log", "replaced disk"}
 
+// String returns the vote as status shows it.
 func (v Vote) String() string { return voteWords[v] }
 
 // Lost reports whether there was a vote, and is none now.
 func (v Vote) Lost() bool { return v >= VoteNewDisk }
 
-// heardVote is what a peer last showed of its vote; that it has none counts until.
+// heardVote is what a peer last showed of its vote. News of a lost vote expires at until.
 type heardVote struct {
 	vote  Vote
 	until Instant

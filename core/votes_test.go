@@ -33,7 +33,7 @@ func TestCandidate_OneVoterPromisesOnce(t *testing.T) {
 }
 
 // A Release may be on its way, so it asks again soon; but less and less so.
-func TestCandidate_WhomAGrantKeepsAwayDoesNotAskWithoutEnd(t *testing.T) {
+func TestCandidate_RefusedForAGrantDoesNotAskWithoutEnd(t *testing.T) {
 	s := newSolo(t, Restored{})
 	b := s.stand()
 	s.now = s.eff.Wake - 1000
@@ -52,7 +52,7 @@ func TestCandidate_WhomAGrantKeepsAwayDoesNotAskWithoutEnd(t *testing.T) {
 	require.Less(t, asked, 15)
 }
 
-func TestCandidate_APromiseThatIsNotAboutThisTryDoesNotCount(t *testing.T) {
+func TestCandidate_APromiseThatIsNotAboutThisCampaignDoesNotCount(t *testing.T) {
 	for what, spoil := range map[string]func(*Promise){ // every case stands alone
 		"an earlier ballot":  func(m *Promise) { m.B.Round-- },
 		"an earlier start":   func(m *Promise) { m.From-- },

@@ -5,20 +5,20 @@ import (
 	"slices"
 )
 
-// Marks are what nodes compare to find one whose state machine has diverged
-// (DESIGN.md, Digests): the same history must give the same sums at the same instances.
+// Nodes compare digests to find one whose state machine has diverged (DESIGN.md, Digests): the same
+// history must give the same sums at the same instances.
 
-// Mark is a digest of the state machine after an instance.
+// Mark is a checksum of the state machine after an instance.
 type Mark struct {
 	Instance Instance
 	Kind     MarkKind
 	Sum      [16]byte
 }
 
-// MarkKind says what a Mark is the digest of.
+// MarkKind says what a digest covers.
 type MarkKind uint8
 
-// The kinds of marks.
+// The kinds of digests.
 const (
 	MarkChain   MarkKind = 1 + iota // the apply chain: values and results so far
 	MarkContent                     // all entries, at a freeze point
@@ -34,20 +34,20 @@ func (k MarkKind) String() string {
 	return "apply chain"
 }
 
-// MarkReport is a mark of the master's and the data nodes known to have the same.
+// MarkReport is a digest of the master's and the data nodes known to have the same.
 type MarkReport struct {
 	Mark
 	Agree SeatSet // by their places in the list of voters
 }
 
-// Verdict is what the comparison of marks says of this node.
+// Verdict is what the comparison of digests says of this node.
 type Verdict uint8
 
 // The verdicts.
 const (
 	VerdictNone       Verdict = iota
 	VerdictDiverged           // a majority agrees on something else: stop serving, rebuild
-	VerdictUnverified         // nobody can tell who is right: nobody serves
+	VerdictUnverified         // digests differ, and none has a majority: no node serves
 )
 
 // String returns the verdict as status shows it.
@@ -55,7 +55,7 @@ func (v Verdict) String() string {
 	return [...]string{"none", "diverged", "unverified"}[v]
 }
 
-// How many marks of each kind a node keeps, and puts into one message beside
+// How many digests of each kind a node keeps, and puts into one message beside
 // those that somebody differs on.
 const (
 	keptDigests = 16
@@ -66,19 +66,19 @@ const (
 // majority decides, are the voters: a witness applies as well, in its head tree.
 type digestTable struct {
 	kept     [digestKinds][]keptDigest // ascending
-	compared [digestKinds]uint64       // answers of others that were held against own marks
-	verified [digestKinds]Instance     // a majority agrees with this node there
-	doubt    [digestKinds]Instance     // somebody differs there and no majority agrees; 0: none
-	verdict  Verdict                   // what follows from the rest
+	compared [digestKinds]uint64       // how many digests of other nodes were compared with this node's
+	verified [digestKinds]Instance     // the newest instance at which a majority agrees with this node
+	doubt    [digestKinds]Instance     // the newest at which a node differs and no majority agrees; 0: none
+	verdict  Verdict                   // the conclusion from the fields above
 	reason   string                    // of the last difference, for people
-	freezeAt Instant                   // a master in doubt asks for the next freeze point then
-	freezes  int                       // for which it has asked so far
+	freezeAt Instant                   // when a master in doubt proposes the next freeze point
+	freezes  int                       // how many it has proposed so far
 }
 
-// keptDigest is a mark of this node's and what others have at that instance.
+// keptDigest is a digest of this node's and what others have at that instance.
 type keptDigest struct {
 	Mark
-	agree  SeatSet // have the same sum; this node, too
+	agree  SeatSet // the nodes with the same sum, this one included
 	differ []seatSum
 }
 
@@ -89,14 +89,14 @@ type seatSum struct {
 
 func (k MarkKind) index() int { return int(k) - 1 }
 
-// Verdict returns what the comparison of marks says of this node.
+// Verdict returns what the comparison of digests says of this node.
 func (n *Node) Verdict() Verdict { return n.digests.verdict }
 
 // Divergence tells people about the last difference of digests; "" if none was
 // ever seen.
 func (n *Node) Divergence() string { return n.digests.reason }
 
-// Compared returns how many digests of other nodes were held against own ones:
+// Compared returns how many digests of other nodes were compared with this node's:
 // of apply chains, and of contents.
 func (n *Node) Compared() (chains, contents uint64) {
 	return n.digests.compared[MarkChain.index()], n.digests.compared[MarkContent.index()]
@@ -105,9 +105,9 @@ func (n *Node) Compared() (chains, contents uint64) {
 // trusted says whether this node may serve as far as the digests go.
 func (n *Node) trusted() bool { return n.digests.verdict == VerdictNone }
 
-// onDigests takes in new marks of the own state machine.
-func (n *Node) onDigests(marks []Mark) {
-	for _, m := range marks {
+// onDigests takes in new digests of the own state machine.
+func (n *Node) onDigests(digests []Mark) {
+	for _, m := range digests {
 		if m.Kind == 0 || m.Kind > digestKinds || m.Instance > n.learner.commit {
 			assertf("mark of kind %d at %d, commit index %d", m.Kind, m.Instance, n.learner.commit)
 		}
@@ -135,7 +135,7 @@ func (n *Node) keptDigest(kind MarkKind, i Instance) *keptDigest {
 	return nil
 }
 
-// newestDigests are what a follower tells; the master holds them against its own.
+// newestDigests are those that a follower sends to the master for comparison.
 func (n *Node) newestDigests() []Mark {
 	var out []Mark
 	for _, kept := range n.digests.kept {
@@ -146,8 +146,8 @@ func (n *Node) newestDigests() []Mark {
 	return out
 }
 
-// digestReports are what a master tells: its newest marks, and the newest of each
-// kind on which somebody differs, so that this one hears of it.
+// digestReports are what a master sends: its newest digests, and the newest of each kind on which a
+// follower differs, so that the follower hears of it.
 func (n *Node) digestReports() []MarkReport {
 	var out []MarkReport
 	for _, kept := range n.digests.kept {
@@ -165,8 +165,8 @@ func (n *Node) digestReports() []MarkReport {
 	return out
 }
 
-// onMasterDigests is a follower's side: it learns what the master has, and who agrees
-// with that.
+// onMasterDigests is a follower's side: it learns the master's digests, and which voters agree with
+// them.
 func (n *Node) onMasterDigests(from Seat, reports []MarkReport) {
 	for _, r := range reports {
 		own := n.compare(from, r.Mark)
@@ -183,8 +183,8 @@ func (n *Node) onMasterDigests(from Seat, reports []MarkReport) {
 }
 
 // onFollowerDigests is a master's side. A peer that differs is told at once.
-func (n *Node) onFollowerDigests(from Seat, marks []Mark) {
-	for _, m := range marks {
+func (n *Node) onFollowerDigests(from Seat, digests []Mark) {
+	for _, m := range digests {
 		own := n.compare(from, m)
 		if own == nil {
 			continue
@@ -196,8 +196,8 @@ func (n *Node) onFollowerDigests(from Seat, marks []Mark) {
 	}
 }
 
-// compare holds another node's mark against the own one of that instance; nil if
-// there is none any more, or not yet.
+// compare records another node's digest beside this node's of the same instance, and returns the
+// latter; nil if there is none any more, or not yet.
 func (n *Node) compare(from Seat, m Mark) *keptDigest {
 	own := n.keptDigest(m.Kind, m.Instance)
 	if own == nil || !n.identity.voters.Has(from) {
@@ -214,12 +214,12 @@ func (n *Node) compare(from Seat, m Mark) *keptDigest {
 
 // record writes down a seat's sum; true if that is news.
 func (m *keptDigest) record(seat Seat, sum [16]byte, self Seat) bool {
-	at := slices.IndexFunc(m.differ, func(d seatSum) bool { return d.seat == seat })
+	index := slices.IndexFunc(m.differ, func(d seatSum) bool { return d.seat == seat })
 	switch {
-	case seat == self, sum == m.Sum && m.agree.Has(seat), at >= 0 && m.differ[at].sum == sum:
+	case seat == self, sum == m.Sum && m.agree.Has(seat), index >= 0 && m.differ[index].sum == sum:
 		return false
-	case at >= 0: // rebuilt meanwhile
-		m.differ = slices.Delete(slices.Clone(m.differ), at, at+1)
+	case index >= 0: // rebuilt meanwhile
+		m.differ = slices.Delete(slices.Clone(m.differ), index, index+1)
 	}
 	if sum == m.Sum {
 		m.agree = m.agree.With(seat)
@@ -230,8 +230,8 @@ func (m *keptDigest) record(seat Seat, sum [16]byte, self Seat) bool {
 	return true
 }
 
-// majorityElse reports whether a majority agrees on one other sum.
-func (m *keptDigest) majorityElse(data Quorum) bool {
+// majorityDiffers reports whether a majority agrees on one other sum.
+func (m *keptDigest) majorityDiffers(data Quorum) bool {
 	for _, d := range m.differ {
 		var same SeatSet
 		for _, e := range m.differ {
@@ -246,17 +246,16 @@ func (m *keptDigest) majorityElse(data Quorum) bool {
 	return false
 }
 
-// updateVerdict draws the conclusion from one mark: with a majority on this node's side
-// it is verified there; with one on another sum it is the odd one; with a
-// difference and no majority nobody knows. What lies below a verified mark of
-// the kind is history.
+// updateVerdict draws the conclusion from one digest. If a majority has this node's sum, the node is
+// verified there. If a majority has another, it has diverged. If sums differ and none has a
+// majority, it is in doubt. Digests below a verified one of their kind no longer count.
 func (n *Node) updateVerdict(m *keptDigest) {
 	k, data := m.Kind.index(), Majority(n.identity.voters)
 	switch {
 	case data.Met(m.agree):
 		n.verify(m)
 	case m.Instance <= n.digests.verified[k] || len(m.differ) == 0:
-	case m.majorityElse(data):
+	case m.majorityDiffers(data):
 		n.digests.reason = fmt.Sprintf("%v at %d: this node has %x, a majority has %x", m.Kind, m.Instance, m.Sum[:4], m.differ[0].sum[:4])
 		n.setDiverged()
 	default:
@@ -270,7 +269,7 @@ func (n *Node) updateVerdict(m *keptDigest) {
 	}
 }
 
-// verify takes in that a majority has a mark of this node: doubts up to there are over.
+// verify notes that a majority has a digest of this node: doubts up to there are over.
 func (n *Node) verify(m *keptDigest) {
 	k := m.Kind.index()
 	n.digests.verified[k] = max(n.digests.verified[k], m.Instance)
@@ -282,19 +281,19 @@ func (n *Node) verify(m *keptDigest) {
 	}
 }
 
-// setDiverged: this node is the odd one. It leads no more, and doesn't stand before
-// the host has rebuilt its state machine; its log is right, so it still votes.
+// setDiverged notes that this node's state machine is wrong. The node steps down, and doesn't
+// campaign until the host has rebuilt the state. Its log is right, so it still votes.
 func (n *Node) setDiverged() {
 	if n.digests.verdict == VerdictDiverged {
 		return
 	}
 	n.digests.verdict = VerdictDiverged
-	if n.proposer.role == RoleMaster { // who hears a master's marks doesn't stand any more
+	if n.proposer.role == RoleMaster { // a campaign has ended already, with the heartbeat that brought the digests
 		n.stepDownAndBackOff()
 	}
 }
 
-// forgetDigests: the state machine is another one now.
+// forgetDigests drops the digests and the verdict when the state machine is replaced.
 func (n *Node) forgetDigests() {
 	n.digests = digestTable{compared: n.digests.compared, reason: n.digests.reason}
 }
@@ -316,21 +315,21 @@ func (n *Node) endDoubtIfAlone() {
 	}
 }
 
-// agreedDigests are the newest marks of each kind on which a majority agrees with this node.
+// agreedDigests are the newest digests of each kind on which a majority agrees with this node.
 func (n *Node) agreedDigests() (out []Mark) {
 	for _, kept := range n.digests.kept {
-		for k, told := len(kept)-1, 0; k >= 0 && told < sentDigests; k-- {
+		for k, count := len(kept)-1, 0; k >= 0 && count < sentDigests; k-- {
 			if n.electorate().Met(kept[k].agree) {
-				out, told = append(out, kept[k].Mark), told+1
+				out, count = append(out, kept[k].Mark), count+1
 			}
 		}
 	}
 	return out
 }
 
-// onAgreedDigests is how a node without a vote is judged: by marks that a majority has.
-func (n *Node) onAgreedDigests(marks []Mark) {
-	for _, m := range marks {
+// onAgreedDigests is how a node without a vote is judged: by digests that a majority has.
+func (n *Node) onAgreedDigests(digests []Mark) {
+	for _, m := range digests {
 		switch own := n.keptDigest(m.Kind, m.Instance); {
 		case own == nil || m.Instance <= n.digests.verified[m.Kind.index()]:
 		case own.Sum == m.Sum:
@@ -343,10 +342,10 @@ func (n *Node) onAgreedDigests(marks []Mark) {
 	}
 }
 
-// digestAgrees reports whether another node's marks show the contents that a majority has, and
+// digestAgrees reports whether another node's digests show the contents that a majority has, and
 // none of them differs from this node's.
-func (n *Node) digestAgrees(marks []Mark) (agrees bool) {
-	for _, m := range marks {
+func (n *Node) digestAgrees(digests []Mark) (agrees bool) {
+	for _, m := range digests {
 		if own := n.keptDigest(m.Kind, m.Instance); own != nil {
 			if own.Sum != m.Sum {
 				return false
@@ -360,9 +359,9 @@ func (n *Node) digestAgrees(marks []Mark) (agrees bool) {
 // maxDoubtFreezes is after how many freeze points a master that is still in doubt lets others lead.
 const maxDoubtFreezes = 6
 
-// tickDoubt lets a master that stays in doubt propose a freeze point now and then:
-// without updates there would be no further mark, and no way out. Only with the master the
-// others compare; so if it doesn't hear enough of them, somebody else may.
+// tickDoubt lets a master that stays in doubt propose a freeze point now and then: without updates
+// there would be no further digest to end the doubt. Followers compare only with the master, so in
+// the end it steps down: another master may hear more of them.
 func (n *Node) tickDoubt() {
 	if n.digests.verdict != VerdictUnverified || n.now < n.digests.freezeAt || n.learner.commit < n.proposer.barrier || len(n.proposer.inFlight) > 0 || n.changing() {
 		return

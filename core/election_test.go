@@ -35,7 +35,7 @@ func TestCandidate_FiveVotersNeedTwoOthers(t *testing.T) {
 
 // A yes is to one question: an earlier one may have been to a ballot that is lower
 // than what this node has heard of since.
-func TestAsk_AYesToAnEarlierQuestionDoesNotCount(t *testing.T) {
+func TestPreVote_AGrantOfAnEarlierOneDoesNotCount(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.wait(testLease)
 	old := sent[*Ask](s.eff.Send).B
@@ -111,7 +111,7 @@ func TestMaster_StaysWhereNobodyKnowsMore(t *testing.T) {
 
 // What a refusal does: it ends a try that can't succeed, hastens one that soon
 // may, and says what to catch up with.
-func TestNack_EndsOnlyATryInItsOwnBallot(t *testing.T) {
+func TestNack_EndsOnlyACampaignInItsOwnBallot(t *testing.T) {
 	for _, c := range []struct {
 		what  string
 		m     Nack
@@ -140,7 +140,7 @@ func TestNack_EndsOnlyATryInItsOwnBallot(t *testing.T) {
 	require.Equal(t, &Fetch{From: 1, Through: 4}, sent[*Fetch](s.eff.Send))
 }
 
-func TestNack_LiftsAMasterOnlyOverAPromise(t *testing.T) {
+func TestNack_BumpsAMastersBallotOnlyOverAPromise(t *testing.T) {
 	high := Ballot{50, 3}
 	for _, c := range []struct {
 		what  string
@@ -165,7 +165,7 @@ func TestNack_LiftsAMasterOnlyOverAPromise(t *testing.T) {
 }
 
 // A peer that is ahead ends a try; one that tells what is known by now doesn't.
-func TestBehind_EndsATryThatLacksSomething(t *testing.T) {
+func TestBehind_EndsACampaignThatLacksSomething(t *testing.T) {
 	for _, c := range []struct {
 		m     Behind
 		stays bool
@@ -181,7 +181,7 @@ func TestBehind_EndsATryThatLacksSomething(t *testing.T) {
 }
 
 // While there is nothing that it could do, a node isn't woken to find out.
-func TestWake_NotForNothing(t *testing.T) {
+func TestWake_NoneWhileNothingIsDue(t *testing.T) {
 	for what, begin := range map[string]func() *solo{ // every case stands alone
 		"in quarantine": func() *solo {
 			return newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: 2 * testLease}})
@@ -211,7 +211,7 @@ func TestWake_NotForNothing(t *testing.T) {
 }
 
 // A master that gave up stays away for two periods, if there are others that may lead.
-func TestGiveUp_TheOnlyOneWhoMayLeadStandsAgainAtOnce(t *testing.T) {
+func TestStepDown_TheOnlyElectableNodeCampaignsAgainAtOnce(t *testing.T) {
 	for _, masters := range []SeatSet{0b001, 0b011} {
 		cfg := soloConfig()
 		cfg.Masters = masters

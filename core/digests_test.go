@@ -30,18 +30,18 @@ func (s *solo) leads() *solo {
 	return s
 }
 
-// replies lets a follower of this master report marks.
+// replies lets a follower of this master report digests.
 func (s *solo) replies(from Seat, marks ...Mark) *Effects {
 	b := s.n.Ballot()
 	return s.hear(from, &HeartbeatReply{B: b, Round: s.n.lease.round, Granted: true, Promised: b, Last: 100, Commit: 100, Marks: marks})
 }
 
-// beats lets n1, master of b1, report marks of its own.
+// beats lets n1, master of b1, report digests of its own.
 func (s *solo) beats(reports ...MarkReport) *Effects {
 	return s.hear(1, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 90, Commit: 99, Last: 99, Marks: reports})
 }
 
-func TestMarks_AMajorityThatAgreesIsWell(t *testing.T) {
+func TestDigests_AMajorityThatAgreesIsWell(t *testing.T) {
 	s := soloAt(t).leads()
 	s.step(Marks{[]Mark{mark(MarkChain, 64, 1), mark(MarkContent, 70, 2)}})
 	s.replies(1, mark(MarkChain, 64, 1), mark(MarkContent, 70, 2))
@@ -53,7 +53,7 @@ func TestMarks_AMajorityThatAgreesIsWell(t *testing.T) {
 	require.Equal(t, []MarkReport{{mark(MarkChain, 64, 1), 0b011}, {mark(MarkContent, 70, 2), 0b011}}, sent[*Heartbeat](s.eff.Send).Marks)
 }
 
-func TestMarks_TheOddFollowerHearsItAndIsTold(t *testing.T) {
+func TestDigests_ADivergedFollowerHearsItAndIsTold(t *testing.T) {
 	// As the master sees it: one differs, the other settles who is right.
 	s := soloAt(t).leads()
 	s.step(Marks{[]Mark{mark(MarkChain, 64, 1)}})
@@ -65,7 +65,7 @@ func TestMarks_TheOddFollowerHearsItAndIsTold(t *testing.T) {
 	require.Equal(t, []MarkReport{{mark(MarkChain, 64, 1), 0b011}}, told.Marks)
 	s.replies(2, mark(MarkChain, 64, 9))
 	require.Nil(t, sent[*Heartbeat](s.eff.Send), "and once")
-	for k := range 3 { // and still when newer marks have come
+	for k := range 3 { // and still when newer digests have come
 		s.step(Marks{[]Mark{mark(MarkChain, Instance(70+k), 3)}})
 	}
 	s.wait(testLease / 5)
@@ -82,7 +82,7 @@ func TestMarks_TheOddFollowerHearsItAndIsTold(t *testing.T) {
 	require.Equal(t, VerdictDiverged, s.n.Verdict(), "a doubt on top changes nothing")
 }
 
-func TestMarks_TheOddOneVotesButNeverStands(t *testing.T) {
+func TestDigests_ADivergedNodeVotesButNeverCampaigns(t *testing.T) {
 	s := soloAt(t)
 	s.step(Marks{[]Mark{mark(MarkChain, 64, 9)}})
 	s.beats(MarkReport{mark(MarkChain, 64, 1), 0b110})
@@ -105,7 +105,7 @@ func TestMarks_TheOddOneVotesButNeverStands(t *testing.T) {
 	require.NotNil(t, sent[*Ask](s.eff.Send), "then at once, with nobody leading")
 }
 
-func TestMarks_AnOddMasterStepsDownAtOnce(t *testing.T) {
+func TestDigests_ADivergedMasterStepsDownAtOnce(t *testing.T) {
 	s := soloAt(t).leads()
 	s.step(Marks{[]Mark{mark(MarkContent, 64, 9)}})
 	s.replies(1, mark(MarkContent, 64, 1))
@@ -118,7 +118,7 @@ func TestMarks_AnOddMasterStepsDownAtOnce(t *testing.T) {
 	require.Greater(t, s.n.election.abstainUntil, s.now, "as one who gave up")
 }
 
-func TestMarks_ARebuiltPeerIsJudgedByWhatItHasNow(t *testing.T) {
+func TestDigests_ARebuiltPeerIsJudgedByWhatItHasNow(t *testing.T) {
 	s := soloAt(t).leads()
 	s.step(Marks{[]Mark{mark(MarkChain, 64, 1)}})
 	s.replies(1, mark(MarkChain, 64, 2))
@@ -133,7 +133,7 @@ func TestMarks_ARebuiltPeerIsJudgedByWhatItHasNow(t *testing.T) {
 	require.Equal(t, []seatSum{{1, [16]byte{2}}}, own.differ)
 }
 
-func TestMarks_WithoutAMajorityNobodyServes(t *testing.T) {
+func TestDigests_WithoutAMajorityNobodyServes(t *testing.T) {
 	s := soloAt(t).leads()
 	s.step(Marks{[]Mark{mark(MarkChain, 60, 7), mark(MarkChain, 64, 1)}})
 	s.replies(1, mark(MarkChain, 64, 2))
@@ -145,7 +145,7 @@ func TestMarks_WithoutAMajorityNobodyServes(t *testing.T) {
 	s.step(Propose{Ticket: 3, Value: val("x")})
 	require.Equal(t, []Failure{{3, NotMaster}}, s.eff.Failed)
 
-	// The next mark on which a majority agrees ends it; an older one doesn't.
+	// The next digest on which a majority agrees ends it; an older one doesn't.
 	s.replies(1, mark(MarkChain, 60, 7))
 	require.Equal(t, VerdictUnverified, s.n.Verdict())
 	s.step(Marks{[]Mark{mark(MarkContent, 65, 1), mark(MarkChain, 70, 4)}})
@@ -158,7 +158,7 @@ func TestMarks_WithoutAMajorityNobodyServes(t *testing.T) {
 	require.Equal(t, VerdictNone, s.n.Verdict(), "what lies below a verified mark is history")
 }
 
-func TestMarks_AFollowerInDoubtServesNothingWhenItLeads(t *testing.T) {
+func TestDigests_AFollowerInDoubtServesNothingWhenItLeads(t *testing.T) {
 	s := soloAt(t)
 	s.step(Marks{[]Mark{mark(MarkChain, 64, 1)}})
 	s.beats(MarkReport{mark(MarkChain, 64, 2), 0b010})
@@ -172,8 +172,8 @@ func TestMarks_AFollowerInDoubtServesNothingWhenItLeads(t *testing.T) {
 	require.Empty(t, s.n.newestDigests())
 }
 
-// Without updates there would be no further mark, and no way out of the doubt.
-func TestMarks_AMasterInDoubtAsksForTheNextMark(t *testing.T) {
+// Without updates there would be no further digest, and no way out of the doubt.
+func TestDigests_AMasterInDoubtAsksForTheNextDigest(t *testing.T) {
 	s := soloAt(t).leads()
 	s.step(Marks{[]Mark{mark(MarkChain, 64, 1)}})
 	s.replies(1, mark(MarkChain, 64, 2))
@@ -198,7 +198,7 @@ func TestMarks_AMasterInDoubtAsksForTheNextMark(t *testing.T) {
 	require.LessOrEqual(t, s.n.InFlight(), 1, "and none on top of one that isn't chosen")
 }
 
-func TestMarks_ADifferenceThatIsNewsIsJudgedByAllThatIsKnown(t *testing.T) {
+func TestDigests_ADifferenceThatIsNewsIsJudgedByAllThatIsKnown(t *testing.T) {
 	// n1 leads, n2 agrees with it as far as n1 knows; then n1's word on n2 is what
 	// convicts n0, though n2 never spoke to it.
 	s := soloAt(t)
@@ -209,7 +209,7 @@ func TestMarks_ADifferenceThatIsNewsIsJudgedByAllThatIsKnown(t *testing.T) {
 	require.Equal(t, VerdictDiverged, s.n.Verdict())
 }
 
-func TestMarks_KeepsSixteenOfEachAndIgnoresRepeats(t *testing.T) {
+func TestDigests_KeepsSixteenOfEachAndIgnoresRepeats(t *testing.T) {
 	s := soloAt(t)
 	for i := Instance(1); i <= 40; i++ {
 		s.step(Marks{[]Mark{mark(MarkChain, i, 1), mark(MarkChain, i, 2)}})
@@ -221,7 +221,7 @@ func TestMarks_KeepsSixteenOfEachAndIgnoresRepeats(t *testing.T) {
 	require.Len(t, s.n.newestDigests(), sentDigests)
 }
 
-func TestMarks_StateIsCopiedAndCoded(t *testing.T) {
+func TestDigests_StateIsCopiedAndCoded(t *testing.T) {
 	s := soloAt(t).leads()
 	s.step(Marks{[]Mark{mark(MarkChain, 64, 1)}})
 	before := s.n.Clone()
@@ -234,7 +234,7 @@ func TestMarks_StateIsCopiedAndCoded(t *testing.T) {
 	require.Equal(t, s.n.Fingerprint(), copied.Fingerprint())
 }
 
-// astray gives every host marks at every fourth instance and at freeze points;
+// astray gives every host digests at every fourth instance and at freeze points;
 // the odd ones have another sum of theirs from an instance on.
 func (c *cluster) astray(from Instance, odd map[int]byte) {
 	for k, h := range c.hosts {

@@ -14,7 +14,7 @@ func (s *solo) lagging(from ...Seat) {
 	}
 }
 
-func TestGiveWay_AMasterWhoTellsNobodyLeaves(t *testing.T) {
+func TestLag_AMasterWhoseFollowersLearnNothingStepsDown(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	s.lagging(1)
 	require.Equal(t, RoleMaster, s.n.Role(), "one of them may learn it from the other")
@@ -22,7 +22,7 @@ func TestGiveWay_AMasterWhoTellsNobodyLeaves(t *testing.T) {
 	require.Equal(t, RoleFollower, s.n.Role())
 }
 
-func TestGiveWay_OnlyForWhoCanElect(t *testing.T) {
+func TestLag_AMasterStaysUnlessTheLaggingCanElect(t *testing.T) {
 	for name, spoil := range map[string]func(*solo){
 		"one was heard long ago":     func(s *solo) { s.n.proposer.progress[2].grantedAt = 1 },
 		"none of them may lead":      func(s *solo) { s.n.cfg.Seats[1].Witness, s.n.cfg.Seats[2].Witness = true, true },
@@ -42,7 +42,7 @@ func TestGiveWay_OnlyForWhoCanElect(t *testing.T) {
 	}
 }
 
-func TestGiveWay_LaterEachTime(t *testing.T) {
+func TestLag_AMasterStepsDownLaterEachTime(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	s.lagging(1, 2)
 	first := s.n.election.lagBackoff

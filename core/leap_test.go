@@ -25,7 +25,7 @@ func inBallot(b Ballot) []Message {
 // One message in a ballot near the end of all would take every later one away.
 //
 // Limit: rounds by which a ballot may exceed the one that a node has promised
-func TestReach_ABallotFarAboveTheOwnIsRefused(t *testing.T) {
+func TestLeap_ABallotFarAboveTheOwnIsRefused(t *testing.T) {
 	for _, round := range []uint64{b2.Round + MaxLeap + 1, 1 << 63, math.MaxUint64} {
 		for _, m := range inBallot(Ballot{round, 2}) {
 			s := newSolo(t, Restored{HardState: HardState{Promised: b2}})
@@ -45,14 +45,14 @@ func TestReach_ABallotFarAboveTheOwnIsRefused(t *testing.T) {
 }
 
 // What a peer remembers may take this node's vote away: not in a ballot that can't be.
-func TestReach_AReminderOfAnImpossibleBallotTakesNoVote(t *testing.T) {
+func TestLeap_AReminderOfAnImpossibleBallotTakesNoVote(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b2}})
 	s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Acked: Acknowledged{B: Ballot{math.MaxUint64, 1}}})
 	require.True(t, s.n.votes())
 }
 
 // Others may have come that far while this node was away: it follows them in the end.
-func TestReach_AClusterThatIsFarAheadIsFollowedAfterAWhile(t *testing.T) {
+func TestLeap_AClusterThatIsFarAheadIsFollowedAfterAWhile(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b2}})
 	ahead := &Heartbeat{B: Ballot{1 << 40, 2}, Round: 1, Period: testLease}
 	began := s.now
@@ -71,8 +71,8 @@ func TestReach_AClusterThatIsFarAheadIsFollowedAfterAWhile(t *testing.T) {
 	require.Less(t, s.n.Promised().Round, uint64(1<<63), "however long somebody insists")
 }
 
-// At the end of all ballots nobody stands in one that was used, and the node says so.
-func TestReach_AfterTheLastRoundNobodyStands(t *testing.T) {
+// At the end of all ballots nobody campaigns in one that was used, and the node says so.
+func TestLeap_AfterTheLastRoundNobodyCampaigns(t *testing.T) {
 	for member := MemberID(1); member <= 2; member++ {
 		s := newSolo(t, Restored{HardState: HardState{Promised: Ballot{math.MaxUint64, member}}})
 		require.True(t, s.n.Exhausted(), "promised to member %d", member)
@@ -94,7 +94,7 @@ func TestHeartbeat_APeriodFarAboveTheOwnIsNotGranted(t *testing.T) {
 }
 
 // The entry of the highest ballot wins an election: not one in a ballot that can't be.
-func TestReach_APromiseOfAnEntryInAnImpossibleBallotDoesNotElect(t *testing.T) {
+func TestLeap_APromiseOfAnEntryInAnImpossibleBallotDoesNotElect(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.wait(time.Minute)
 	ask := sent[*Ask](s.eff.Send)

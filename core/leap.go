@@ -11,21 +11,21 @@ const MaxLeap = 1 << 32
 // granted can't be taken back, and a restarted node waits as long.
 const MaxPeriods = 10
 
-// halfOfRounds is what a leap can reach at most, however long somebody insists on it.
+// halfOfRounds is the highest round that a leap can reach, however long a peer insists.
 const halfOfRounds = 1 << 63
 
 // leap is what this node makes of ballots beyond MaxLeap. The others may have got that far
 // while it was away, and must not lose it for good. So as long as such ballots keep coming,
 // it believes twice as much after each lease period.
 type leap struct {
-	doubled uint8   // how often
-	nextAt  Instant // not again before; 0: nothing to double
-	from    Seat    // who spoke in the last one that was refused
-	ballot  Ballot  // that one; zero: none
+	doubled uint8   // how often MaxLeap has been doubled
+	nextAt  Instant // the earliest time for the next doubling; 0: no such ballot was seen
+	from    Seat    // the sender of the last ballot that was refused
+	ballot  Ballot  // that ballot; zero: none
 }
 
-// ballotPlausible says whether a peer's message is in ballots that this node can follow. None of it
-// counts if not: what is wrong with one field is wrong with the rest.
+// ballotPlausible reports whether the ballots in a peer's message are near enough to this node's
+// promise. If not, the whole message is dropped: its other fields can't be trusted either.
 func (n *Node) ballotPlausible(from Seat, msg Message) bool {
 	b := highestBallot(msg)
 	own := n.acceptor.promised.Round
@@ -82,12 +82,12 @@ func ballotAbove(round uint64, m MemberID) Ballot {
 	return Ballot{Round: min(round, math.MaxUint64-1) + 1, Member: m}
 }
 
-// Exhausted reports whether this node can't stand any more, for there is no ballot above the
+// Exhausted reports whether this node can't campaign any more, for there is no ballot above the
 // one that it has promised.
 func (n *Node) Exhausted() bool {
 	return n.identity.member != 0 && !n.acceptor.promised.Less(ballotAbove(math.MaxUint64, n.identity.member))
 }
 
-// TooFar returns the last ballot that was refused for being too far above this node's own,
-// and who spoke in it; the zero ballot if there was none.
+// TooFar returns the last ballot that was refused for being too far above this node's own, and its
+// sender; the zero ballot if there was none.
 func (n *Node) TooFar() (Seat, Ballot) { return n.leap.from, n.leap.ballot }

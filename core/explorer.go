@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
-	"strings"
-	"time"
 )
+
+// What only the explorer and tests need of a Node: copies, and a canonical encoding by which
+// they recognise a state that they have seen. A server calls nothing in this file.
 
 // Clone returns an independent copy of the node, for explorers. Values are
 // shared: they are immutable.
@@ -34,12 +35,11 @@ func (n *Node) Clone() *Node {
 	return &c
 }
 
-// Forget drops what no later Step looks at, so that explorers know nodes that behave
-// alike from here on by equal bytes: how many appends it took to get here, and what was
-// heard that this node knows better by now, or would only tell a node that has forgotten it. Positions count from what is durable on;
-// it returns by how much they are less than before. What it knows of possible successors goes too if
-// nobody will ever tell it to hand over.
-func (n *Node) Forget(heirs bool) Position {
+// Forget drops what no later Step looks at, so that nodes that will behave alike have equal
+// encodings: the number of appends so far, outdated news of peers, and what peers acknowledged.
+// Positions then count from the durable one; Forget returns by how much they went down. dropProgress
+// also drops the voters' progress, which is right only if the node will never hand over.
+func (n *Node) Forget(dropProgress bool) Position {
 	was := n.log.durablePosition
 	n.log.lastPosition, n.log.durablePosition, n.log.durable.position = n.log.lastPosition-was, 0, 0
 	for k := range n.log.pending {
@@ -63,14 +63,15 @@ func (n *Node) Forget(heirs bool) Position {
 	if n.election.highestRound <= n.acceptor.promised.Round {
 		n.election.highestRound = 0
 	}
-	if heirs {
+	if dropProgress {
 		clear(n.proposer.progress)
 	}
 	return was
 }
 
-// forgetMembers is Forget for explorers that propose one change of voters themselves: nobody is
-// admitted for its reports, and a voter that is believed unasked stays one while it matters.
+// forgetMembers is the part of Forget about members. The explorer proposes its one change of voters
+// itself, so applicants don't matter. Nor does fetchedFrom of a voter that stays one: its entries
+// are accepted unasked.
 func (n *Node) forgetMembers() {
 	n.proposer.admissions.due = false
 	if n.members.newestEpoch <= n.members.Epoch {
@@ -100,7 +101,7 @@ func (n *Node) AppendState(dst []byte) []byte {
 	return c.written
 }
 
-// AppendTimers appends every instant and the jitter's generator.
+// AppendTimers appends every time and the jitter's generator.
 func (n *Node) AppendTimers(dst []byte) []byte {
 	c := coder{written: dst, encode: true}
 	n.codeTimers(&c)
@@ -309,15 +310,15 @@ func (n *Node) codeElection(c *coder) {
 }
 
 func (n *Node) codeLog(c *coder) {
-	mark := func(m *savedState) {
+	saved := func(m *savedState) {
 		word(c, &m.position)
 		c.ballot(&m.promised)
-		word(c, &m.longest)
+		word(c, &m.longestPeriod)
 	}
 	word(c, &n.log.lastPosition)
 	word(c, &n.log.durablePosition)
-	mark(&n.log.durable)
-	list(c, &n.log.pending, mark)
+	saved(&n.log.durable)
+	list(c, &n.log.pending, saved)
 }
 
 func (n *Node) codeTimers(c *coder) {
@@ -451,21 +452,4 @@ func list[T any](c *coder, s *[]T, item func(*T)) {
 	for k := range *s {
 		item(&(*s)[k])
 	}
-}
-
-// String prints the node in one line: role, ballots, indexes, lease.
-func (n *Node) String() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s %v promised %v commit %d applied %d last %d", n.cfg.Seats[n.cfg.Self].Name,
-		n.proposer.role, n.acceptor.promised, n.learner.commit, n.learner.applied, n.acceptor.last())
-	if n.proposer.role >= RoleCandidate {
-		fmt.Fprintf(&b, " ballot %v in flight %d", n.proposer.ballot, len(n.proposer.inFlight))
-	}
-	if n.lease.grantEnd > n.now {
-		fmt.Fprintf(&b, " grants %v for %v", n.lease.grant, n.lease.grantEnd.Sub(n.now).Round(time.Millisecond))
-	}
-	if left := n.LeaseEnd().Sub(n.now); left > 0 {
-		fmt.Fprintf(&b, " lease %v", left.Round(time.Millisecond))
-	}
-	return b.String()
 }
