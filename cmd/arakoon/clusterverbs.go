@@ -247,21 +247,30 @@ func (a *app) printStatus(all []nodeStatus) error {
 			return err
 		}
 	}
+	if len(nodesByCluster(all)) > 1 && err == nil {
+		err = errors.New("these nodes are of several clusters: stop the one that has founded its own, and start it with empty directories and the present file")
+	}
 	if a.isJSON() {
 		return errors.Join(a.jsonList("nodes", list), err)
 	}
 	return errors.Join(t.end(), a.printIncarnation(all), err)
 }
 
-// printIncarnation prints which cluster it is, as the line for its configuration; or that
-// the nodes are of several.
-func (a *app) printIncarnation(all []nodeStatus) error {
+// nodesByCluster names the nodes of each cluster incarnation.
+func nodesByCluster(all []nodeStatus) map[string][]string {
 	nodes := map[string][]string{}
 	for _, s := range all {
 		if p := &s.page; s.fromAdminPort && p.Cluster != "" && p.Cluster != (core.Incarnation{}).String() {
 			nodes[p.Cluster] = append(nodes[p.Cluster], p.Name)
 		}
 	}
+	return nodes
+}
+
+// printIncarnation prints which cluster it is, as the line for its configuration; or that
+// the nodes are of several.
+func (a *app) printIncarnation(all []nodeStatus) error {
+	nodes := nodesByCluster(all)
 	format := "\ncluster_incarnation = %s\n"
 	if len(nodes) > 1 {
 		format = "\nnot one cluster: cluster_incarnation %s has only %s\n"

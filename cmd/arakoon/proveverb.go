@@ -156,6 +156,7 @@ func (a *app) printProof(dc string, p *prove.Proof) error {
 		printState(w, "with them, through", &p.AtThrough)
 	}
 	if p.Complete() {
+		fmt.Fprintln(w, "unless this datacentre was waived, or one of these disks replaced, after they were last written:")
 		fmt.Fprintf(w, "COMPLETE: whatever was acknowledged is in the state after instance %d\n", p.Through)
 	}
 	for _, d := range p.Doubts {

@@ -133,7 +133,7 @@ func (r *Replica) waitingFor() string {
 	case r.node.Forked():
 		return "this disk is a copy from when the node was the only voter, and the cluster has gone on without it: what it acknowledged since it was put back is not in the cluster. Start it with empty directories and the cluster's present file"
 	case r.node.Vote() == core.VoteForgotten:
-		return "this disk is an older copy of itself and has forgotten what it promised: the node learns, and then votes again by itself"
+		return "this disk is an older copy of itself and has forgotten what it promised: the node learns, and then votes again by itself if a majority of the voters is left"
 	case r.node.Vote() == core.VoteRetired:
 		return "another disk has taken this one's vote: the node only learns. If the other is gone: arakoon member promote " + r.cfg.nodeName()
 	case r.node.Vote() == core.VoteDamaged:
@@ -141,7 +141,7 @@ func (r *Replica) waitingFor() string {
 	case r.node.Exhausted():
 		return "no ballot is left in which this node could be elected: move the data to a new cluster"
 	case r.node.Role() == core.RoleBlank && r.cfg.Core.Existing != "":
-		return "this node's log directory is empty, though cluster_incarnation says that the cluster exists: look whether its disk is mounted. It joins as soon as a node that has the data is up; a new member after arakoon member add"
+		return "this node's log directory is empty, though cluster_incarnation says that the cluster exists: look whether its disk is mounted. It joins as soon as a member that its file lists is up (arakoon member ls -o ini prints the present file); a new member after arakoon member add"
 	case r.node.LacksLog():
 		return "this node has a store and an empty log directory: look whether that disk is mounted. It joins as soon as a node of the store's cluster is up; to found a new one, move the store away"
 	case r.node.Role() == core.RoleBlank && missing != "":
@@ -149,7 +149,7 @@ func (r *Replica) waitingFor() string {
 	case r.node.Role() == core.RoleBlank:
 		return "first boot: waiting for the first voter to found the cluster"
 	case r.node.Vote() == core.VoteNewDisk:
-		return "this directory is not the voter's (a wiped or new disk): the node learns, and then votes again by itself"
+		return "this directory is not the voter's (a wiped or new disk): the node learns, and then votes again by itself if a majority of the voters is left"
 	case missing != "":
 		return "first boot: waiting for the word of " + missing
 	case r.node.Master() == core.NoSeat && r.node.Refused()[core.RefusedHistory] > 0:

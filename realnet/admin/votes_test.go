@@ -14,7 +14,7 @@ import (
 // Nobody is sent to a new cluster while nodes that are only out of reach can bring the
 // majority back.
 func TestVotes_SayWhatBringsTheMajorityBack(t *testing.T) {
-	lost := "Next: take the data into a new cluster"
+	lost := "else take the data into a new cluster"
 	missing := "Next: bring back those that are missing"
 	for _, c := range []struct {
 		n1, n2    core.Vote

@@ -82,6 +82,9 @@ func Outcome(o *core.Order, was, is *client.Membership) []string {
 		lines = slices.Concat(lines, onlyIn(was, is, "no voter is in %s any more: updates don't wait for it"),
 			onlyIn(is, was, "%s counts from now on: updates wait for it"))
 	}
+	if o.Verb == core.VerbRemove && is.Voters < min(was.Voters, 3) {
+		lines = append(lines, "with fewer than three voters any failure stops the cluster, and a lost disk ends it: arakoon member add")
+	}
 	if off != "" && is.Find(off) == nil {
 		lines = append(lines, off+" may be switched off")
 	}
