@@ -91,6 +91,9 @@ var memberCases = []Case{
 	{Flaw: "a node behind the boundary grants a ballot from before it", Play: func(flawed bool) *Violation {
 		return filled().says(2, Pick(flawed, firstNew, 0), &core.HeartbeatReply{B: Ballot(1, 1), Granted: true}).found
 	}},
+	{Flaw: "a voter is reminded of what another member id acknowledged", Play: func(flawed bool) *Violation {
+		return filled().says(2, firstNew, &core.Identity{Acked: core.Acknowledged{B: Ballot(1, 1)}, AckedBy: Pick[core.MemberID](flawed, 4, 1)}).found
+	}},
 	{Flaw: "a lease outlives its voters", Play: func(flawed bool) *Violation {
 		c := filled()
 		c.Leads(0, 0)

@@ -92,6 +92,8 @@ func (x *Members) Sent(env *core.Envelope) *Violation {
 		if m.Granted {
 			return x.votes(env, m.B)
 		}
+	case *core.Identity:
+		return x.reminds(env, m)
 	default: // is counted by nobody
 	}
 	return nil
@@ -115,6 +117,16 @@ func (x *Members) votes(env *core.Envelope, b core.Ballot) *Violation {
 		return Violated("one-configuration", "n%d sent %s; that ballot belongs to the voters since instance %d, and its disk is not among them", env.From, Describe(env.Msg), from)
 	case env.Epoch != from:
 		return Violated("one-configuration", "n%d sent %s as one of the voters since instance %d; that ballot belongs to those since instance %d", env.From, Describe(env.Msg), env.Epoch, from)
+	}
+	return nil
+}
+
+// reminds wants a voter reminded only of what it acknowledged under its own member id: told of
+// the one before it, it may take its disk for an older image, and lose its vote again.
+func (x *Members) reminds(env *core.Envelope, m *core.Identity) *Violation {
+	from, known := x.Ghost.ballots[m.Acked.B]
+	if id := x.Ghost.Configuration(from).Voter(env.To).ID; known && m.AckedBy != 0 && m.AckedBy != id {
+		return Violated("one-configuration", "n%d told n%d that it acknowledged ballot %v as member %d; among that ballot's voters it is member %d", env.From, env.To, m.Acked.B, m.AckedBy, id)
 	}
 	return nil
 }

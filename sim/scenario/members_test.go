@@ -1,0 +1,44 @@
+package scenario
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim"
+)
+
+func stageWith(voters, machines int) *sim.Stage {
+	o := sim.StageOptions(voters)
+	spares(machines)(&o)
+	return sim.NewStage(o)
+}
+
+// n0 still takes itself for a voter, beside two nodes that are gone.
+func TestMembers_ANodeThatMissedItsRemovalIsAddedAgain(t *testing.T) {
+	s := stageWith(3, 1)
+	begin(s)
+	s.Crash(s.Nodes[0])
+	change(s, s.Nodes[3].Order(core.VerbReplace, s.Nodes[0]))
+	change(s, s.Nodes[1].Order(core.VerbRemove, nil))
+	change(s, s.Nodes[2].Order(core.VerbRemove, nil))
+	change(s, s.Nodes[0].Order(core.VerbAdd, nil))
+	require.True(t, s.OK(), s.Trouble)
+}
+
+// The master has a fresh report of that disk, with the right digest: as the only voter it would end the cluster.
+func TestMembers_ADiskThatWasLostBeforeTheOrderGetsNoVote(t *testing.T) {
+	s := stageWith(1, 1)
+	s.Opts.Period = 2
+	wr, spare := begin(s), s.Nodes[1]
+	wr.Stopped = true
+	s.Wait(20)
+	s.Lose(spare)
+	o := spare.Order(core.VerbReplace, s.Nodes[0])
+	s.ChangeMembers(o)
+	s.Wait(20)
+	s.ComeBack(spare)
+	done(s, o)
+	require.True(t, s.OK(), s.Trouble)
+}
