@@ -110,7 +110,16 @@ func (a *app) runNode(o *nodeOptions) error {
 		log.fatal("node does not start", "reason", err)
 		return err
 	}
+	a.repeatEarlySignal(signals)
 	return a.serve(server, log, o, signals)
+}
+
+// repeatEarlySignal passes on a signal that came while the configuration was read. It ended only
+// the context, which a node doesn't watch: the node would run on until it is killed.
+func (a *app) repeatEarlySignal(signals chan<- os.Signal) {
+	if a.ctx != nil && a.ctx.Err() != nil && len(signals) == 0 {
+		signals <- syscall.SIGTERM
+	}
 }
 
 func (a *app) openNodeLog(n *ini.Node, o *nodeOptions) (*nodeLog, error) {
