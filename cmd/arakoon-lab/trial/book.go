@@ -140,6 +140,9 @@ func readDump(path string) (map[string]string, error) {
 	lines := bufio.NewScanner(f)
 	for lines.Scan() {
 		key, value, ok := strings.Cut(lines.Text(), "\t")
+		if !ok && strings.HasPrefix(key, "#") { // the first line, and the last
+			continue
+		}
 		if !ok {
 			return nil, fmt.Errorf("%s: %q is no key and value", path, lines.Text())
 		}
