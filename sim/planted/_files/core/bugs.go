@@ -7,7 +7,7 @@ var (
 	BugPromiseNotPersisted  = bug("promise-not-persisted", "seed 1", "spec-step,durable-before-send", "no record of a promise is written")
 	BugVoteBeforeSync       = bug("vote-before-sync", "seed 1", "durable-before-send", "what waits for the log's sync leaves at once")
 	BugAcceptIgnoresPromise = bug("accept-ignores-promise", "schedule", "spec-step,promises-only-grow", "an acceptor follows a lower ballot than it promised")
-	BugBallotsNotUnique     = bug("ballots-not-unique", "seed 22", "agreement,one-value-per-ballot,checkers-agree", "two ballots are compared by their rounds only")
+	BugBallotsNotUnique     = bug("ballots-not-unique", "seed 152", "agreement,one-value-per-ballot,checkers-agree", "two ballots are compared by their rounds only")
 	BugParkedSurvives       = bug("parked-survives", "explorer ballots=2,values=1,crashes=0,slow=0,standers=2", "", "what was parked in one ballot is accepted in the next")
 	BugHeldCutBehind        = bug("held-cut-behind", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "a replaced entry takes those behind it along, as in Raft")
 	BugNotHighestBallot     = bug("not-highest-ballot", "schedule", "spec-step,proposal-from-quorum", "any reported value is proposed again")
@@ -36,7 +36,7 @@ var (
 	BugReadsBeforeBarrier     = bug("reads-before-barrier", "seed 1", "spec-step", "a new master serves reads before its barrier is chosen")
 	BugClockBeforeView        = bug("clock-before-view", "scenario stopped-reader", "", "one clock reading serves a whole run of reads")
 	BugHandOverKeepsLease     = bug("handover-keeps-lease", "scenario hand-over", "", "a master that hands over goes on serving reads")
-	BugReleaseRegrants        = bug("release-regrants", "seed 30", "spec-step,clean-handover", "a released ballot is granted again")
+	BugReleaseRegrants        = bug("release-regrants", "seed 244", "spec-step,clean-handover", "a released ballot is granted again")
 	BugHandOverBeforeCaughtUp = bug("handover-before-caught-up", "seed 7", "spec-step", "the successor needn't hold everything")
 	BugPreferredThrashes      = bug("preferred-thrashes", "scenario preferred", "", "preferred masters take it from each other, at once")
 	BugWitnessStands          = bug("witness-stands", "seed 111", "eligible-master", "a witness stands for election")
@@ -101,7 +101,7 @@ var (
 	// Clients.
 	BugAnswersOtherValue = bug("answers-other-value", "scenario same-lock", "", "a client hears the result of another's value at its instance")
 	BugTimeoutIsFailure  = bug("timeout-is-failure", "seed 1", "answer-in-time", "an unknown outcome is told as a failure")
-	BugTicketsForgotten  = bug("tickets-forgotten", "seed 30", "answer-in-time", "a master that steps down tells its clients nothing")
+	BugTicketsForgotten  = bug("tickets-forgotten", "seed 24", "answer-in-time", "a master that steps down tells its clients nothing")
 	BugReadOvertakes     = bug("read-overtakes", "seed 2", "connection-order", "a read doesn't wait for the updates before it on its connection")
 	BugReadOnlyIgnored   = bug("read-only-ignored", "scenario read-only", "", "a read-only node takes updates")
 
