@@ -154,7 +154,7 @@ func (n *Node) refusal(b Ballot) Refusal {
 }
 
 // onPreVote says whether this node would promise a ballot. It changes nothing on disk.
-func (n *Node) onPreVote(from Seat, m *Ask) {
+func (n *Node) onPreVote(from Seat, m *PreVote) {
 	reason := n.refusal(m.B)
 	switch {
 	case reason != 0 || m.B == n.acceptor.promised:
@@ -162,7 +162,7 @@ func (n *Node) onPreVote(from Seat, m *Ask) {
 	case n.learner.commit >= m.From:
 		n.sendAfterSync(from, &Behind{B: m.B, Commit: n.learner.commit})
 	default:
-		n.send(from, &AskYes{B: m.B})
+		n.send(from, &PreVoteGranted{B: m.B})
 	}
 }
 
@@ -255,7 +255,7 @@ func (n *Node) acceptValues(m *Accept) {
 		case !waives && !n.withinByteLimit(i, v): // the master will resend it
 		default:
 			n.accept(i, m.B, v)
-			n.trace(Event{Action: ActAccept, Ballot: m.B, Instance: i, Digest: v.Digest()})
+			n.trace(Event{Action: ActAccept, Ballot: m.B, Instance: i, ValueHash: v.Hash()})
 		}
 	}
 }
@@ -301,7 +301,7 @@ func (n *Node) unpark(b Ballot) {
 		}
 		if e := n.acceptor.entry(p.Instance); p.Ballot == b && p.Instance > n.learner.commit && (e == nil || e.ballot != b) && n.withinByteLimit(p.Instance, p.Value) {
 			n.accept(p.Instance, b, p.Value)
-			n.trace(Event{Action: ActAccept, Ballot: b, Instance: p.Instance, Digest: p.Value.Digest()})
+			n.trace(Event{Action: ActAccept, Ballot: b, Instance: p.Instance, ValueHash: p.Value.Hash()})
 		}
 	}
 	left := copy(n.acceptor.parked, n.acceptor.parked[k:])

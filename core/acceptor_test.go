@@ -20,13 +20,13 @@ func newSoloLearner(t *testing.T) *solo {
 // A peer that takes this very disk for a voter is told that it is none.
 func TestAcceptor_ANonVoterPromisesAcceptsAndGrantsNothing(t *testing.T) {
 	for _, m := range []Message{
-		&Ask{B: b1, From: 1}, &Prepare{B: b1, From: 1}, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 1},
+		&PreVote{B: b1, From: 1}, &Prepare{B: b1, From: 1}, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 1},
 		&Accept{B: b1, First: 1, From: 1, Values: []Value{val("x")}},
 	} {
 		s := newSoloLearner(t)
 		s.hear(1, m)
 		require.Equal(t, []Message{&Nack{B: b1, Reason: RefusedNotVoter}}, messages(s.eff.SendAfterSync), "%T", m)
-		require.Nil(t, sent[*AskYes](s.eff.Send))
+		require.Nil(t, sent[*PreVoteGranted](s.eff.Send))
 		require.Nil(t, sent[*HeartbeatReply](s.eff.Send))
 		require.False(t, s.eff.Save || len(s.eff.Append) > 0, "%T", m)
 		require.Zero(t, s.n.lease.grantEnd, "%T", m)
@@ -46,9 +46,9 @@ func TestAcceptor_WhatItAnswersAroundItsPromise(t *testing.T) {
 	low, high := Ballot{b2.Round - 1, 3}, Ballot{b2.Round + 1, 3}
 	nack := func(b Ballot) Message { return &Nack{B: b, Reason: RefusedPromised, Promised: b2} }
 	for _, c := range []struct{ say, want Message }{
-		{&Ask{B: low, From: 1}, nack(low)},
-		{&Ask{B: b2, From: 1}, nack(b2)},
-		{&Ask{B: high, From: 1}, &AskYes{B: high}},
+		{&PreVote{B: low, From: 1}, nack(low)},
+		{&PreVote{B: b2, From: 1}, nack(b2)},
+		{&PreVote{B: high, From: 1}, &PreVoteGranted{B: high}},
 		{&Prepare{B: low, From: 1}, nack(low)},
 		{&Prepare{B: b2, From: 1}, &Promise{B: b2, From: 1}},
 		{&Prepare{B: high, From: 1}, &Promise{B: high, From: 1}},

@@ -16,17 +16,17 @@ import (
 type applicant struct {
 	Report
 	disk     Incarnation // zero: there is no report
-	heardAt  Instant
+	heardAt  Time
 	commit   Instance // this node's commit index at heardAt
 	caughtUp bool     // it has applied what was chosen at its previous report, to within a window
 }
 
 // admissions is a master's work on the membership, within its ballot.
 type admissions struct {
-	since    Instant // when this node became master, and so began to ask all voters for answers
-	due      bool    // tickAdmissions may have something to propose
-	freezeAt Instant // the earliest time for another freeze point for an applicant
-	freezes  int     // freeze points so far; each doubles the wait, since a large store takes long
+	since    Time // when this node became master, and so began to ask all voters for answers
+	due      bool // tickAdmissions may have something to propose
+	freezeAt Time // the earliest time for another freeze point for an applicant
+	freezes  int  // freeze points so far; each doubles the wait, since a large store takes long
 	poll     poll
 }
 
@@ -39,7 +39,7 @@ func (n *Node) mustReport() bool {
 		return false
 	}
 	address := n.cfg.Seats[n.cfg.Self].Address
-	return n.identity.member == 0 || n.forgotten() || n.members.At != 0 && address != "" && address != n.voter(n.cfg.Self).Address
+	return n.identity.member == 0 || n.forgotten() || n.members.Instance != 0 && address != "" && address != n.voter(n.cfg.Self).Address
 }
 
 // tickReport reports to all that may be the master. The voters that this node knows may be
@@ -50,7 +50,7 @@ func (n *Node) tickReport() {
 	}
 }
 
-func (n *Node) reportWake() Instant {
+func (n *Node) reportWake() Time {
 	if !n.mustReport() {
 		return Never
 	}
@@ -60,7 +60,7 @@ func (n *Node) reportWake() Instant {
 func (n *Node) sendReport(to SeatSet) {
 	self := n.cfg.Seats[n.cfg.Self]
 	m := &Report{Applied: n.learner.applied, VoidID: n.acceptor.voidID, Damaged: n.acceptor.damage.any(),
-		MayLead: !self.Witness && n.cfg.allowsMaster(n.cfg.Self), Address: self.Address, Marks: n.newestDigests()}
+		MayLead: !self.Witness && n.cfg.allowsMaster(n.cfg.Self), Address: self.Address, Digests: n.newestDigests()}
 	for seat := range Seat(len(n.cfg.Seats)) {
 		if to.Has(seat) && seat != n.cfg.Self {
 			n.send(seat, m)
@@ -89,7 +89,7 @@ func (n *Node) onReport(env *Envelope, m *Report) {
 		caughtUp: env.Epoch == n.members.Epoch && m.Applied+n.alpha() >= goal}
 	if n.proposer.role == RoleMaster {
 		n.proposer.admissions.due = true
-		reply := n.envelope(env.From, &ReportReply{Commit: n.learner.commit, Marks: n.agreedDigests()})
+		reply := n.envelope(env.From, &ReportReply{Commit: n.learner.commit, Digests: n.agreedDigests()})
 		reply.ToInc = env.FromInc
 		n.effects.Send = append(n.effects.Send, reply)
 	}
@@ -122,14 +122,14 @@ func (n *Node) onReportReply(from Seat, m *ReportReply) {
 		n.fetchNow(from, m.Commit)
 	}
 	n.heardCommit(from, m.Commit)
-	n.onAgreedDigests(m.Marks)
+	n.onAgreedDigests(m.Digests)
 }
 
 // contactJoining contacts the node that is to get a vote, if it is silent. That node may have missed an
 // earlier removal, and report only to voters that are gone; this tells it of the present epoch.
 func (n *Node) contactJoining() {
 	if seat := n.SeatOf(n.members.Joining); seat != NoSeat && !n.hasApplicant(seat) {
-		n.send(seat, &Probe{Life: n.cfg.ProcessID}) // the answer names its disk, for the next time
+		n.send(seat, &Probe{ProcessID: n.cfg.ProcessID}) // the answer names its disk, for the next time
 		n.send(seat, &ReportReply{Commit: n.learner.commit})
 	}
 }
@@ -184,7 +184,7 @@ func (n *Node) tickAdmissions() {
 			n.proposeMembers(n.admitting(name))
 			return
 		}
-		digests := n.learner.peers[n.SeatOf(name)].applicant.Marks
+		digests := n.learner.peers[n.SeatOf(name)].applicant.Digests
 		if n.whyNotCaughtUp(name) == "" && !n.digestAgrees(digests) && n.freezeForDigest() {
 			return
 		}
@@ -194,11 +194,11 @@ func (n *Node) tickAdmissions() {
 // proposeMembers proposes the next membership. If that has a change of voters, its boundary
 // follows from the instance.
 func (n *Node) proposeMembers(m Membership) {
-	m.At = n.nextInstance()
+	m.Instance = n.nextInstance()
 	if m.Change != (Change{}) {
-		m.Change.From = m.At + n.identity.genesis.ChangeDelay()
+		m.Change.From = m.Instance + n.identity.genesis.ChangeDelay()
 	}
-	n.proposeControl(MembersValue(n.members.At, m))
+	n.proposeControl(MembersValue(n.members.Instance, m))
 }
 
 // freezeForDigest proposes a freeze point, unless the last one may still bring a digest.
@@ -281,7 +281,7 @@ func (n *Node) whyNotCaughtUp(name string) string {
 		return "its disk was replaced by another, and gets the vote back only by arakoon member promote " + name
 	case a.VoidID > n.members.LastID:
 		return "its log is not of this cluster's history: start it with empty directories"
-	case !a.caughtUp, voter == nil && a.Applied < n.members.At: // a report from before the order may be of a disk that is gone
+	case !a.caughtUp, voter == nil && a.Applied < n.members.Instance: // a report from before the order may be of a disk that is gone
 		return fmt.Sprintf("it catches up, and has applied instance %d of %d", a.Applied, n.learner.commit)
 	case a.Damaged:
 		return "its log is damaged: if that stays so, start it with empty directories"
@@ -297,7 +297,7 @@ func (n *Node) whyNoVoteYet(name string) string {
 	switch why := n.whyNotCaughtUp(name); {
 	case why != "":
 		return why
-	case !n.digestAgrees(a.Marks):
+	case !n.digestAgrees(a.Digests):
 		return "its digest is being compared"
 	case voter != nil && !n.lostFor(seat, 2*n.cfg.LeasePeriod):
 		return "the disk that has its vote must be silent for two lease periods"
@@ -318,9 +318,9 @@ func (n *Node) admitting(name string) Membership {
 	m.LastID++
 	in := *m.Find(name)
 	in.ID, in.Incarnation, in.Address = m.LastID, a.disk, cmp.Or(a.Address, in.Address)
-	m.Change = Change{Out: m.Replaces, In: in}
+	m.Change = Change{Removed: m.Replaces, Added: in}
 	if old := m.Voter(name); old != nil {
-		m.Change.Out = name
+		m.Change.Removed = name
 		m = m.retiring(old.Incarnation, true)
 	}
 	return m.retiring(a.disk, false)

@@ -44,12 +44,12 @@ func (c *cluster) boot(name, file string) *host {
 }
 
 // contentDigests is a state machine whose contents have one sum at every freeze point.
-func contentDigests(h *host, sum byte) func(Instance) []Mark {
-	return func(i Instance) []Mark {
+func contentDigests(h *host, sum byte) func(Instance) []Digest {
+	return func(i Instance) []Digest {
 		if h.values[i].Kind() != KindCheckpoint {
 			return nil
 		}
-		return []Mark{{i, MarkContent, [16]byte{sum}}}
+		return []Digest{{i, DigestContent, [16]byte{sum}}}
 	}
 }
 
@@ -77,7 +77,7 @@ func (c *cluster) image(h *host) (restore func()) {
 // update gets a value chosen.
 func (c *cluster) update() {
 	c.t.Helper()
-	c.until("room for an update", 10*testLease, func() bool { return c.master() != nil && c.master().node.Room() > 0 })
+	c.until("room for an update", 10*testLease, func() bool { return c.master() != nil && c.master().node.FreeSlots() > 0 })
 	m := c.master()
 	i := m.node.nextInstance()
 	c.propose(m, "x")
@@ -199,7 +199,7 @@ func TestReadmission_ADiskThatComesBackEndsItsWaiver(t *testing.T) {
 
 func TestReadmission_AnOperatorsWaiverStays(t *testing.T) {
 	c := founded(t, "a@x b@x c@y")
-	c.step(c.elect(), Waive{Datacentre: "y", Waived: true, Ticket: 1})
+	c.step(c.elect(), Waive{Datacentre: "y", Waived: true, RequestID: 1})
 	c.run(testLease)
 	c.newDisk(c.hosts[2])
 	c.votesAs(c.hosts[2], 4)
@@ -222,7 +222,7 @@ func TestAddress_IsWhatANodeSaysOfItself(t *testing.T) {
 func TestFirstBoot_NotWithAStoreOrAFileThatKnowsOfACluster(t *testing.T) {
 	h := founded(t, "a").hosts[0]
 	told := h.cfg
-	told.Existing = h.node.Cluster().String()
+	told.ClusterIncarnation = h.node.Cluster().String()
 	kept := Restored{HardState: HardState{Commit: 2}, Applied: 2, Setting: h.durable.Setting}
 	for cfg, r := range map[*Config]Restored{&told: {}, &h.cfg: kept} {
 		n, err := New(*cfg, r, 1)

@@ -36,7 +36,7 @@ func (n *Node) recordAcknowledged(from Seat, b Ballot, through Instance) {
 func (n *Node) askWhatWasAcknowledged() {
 	for _, seat := range n.identity.otherVoters {
 		if !n.identity.answered.Has(seat) && !n.forgotten() {
-			n.send(seat, &Probe{Life: n.cfg.ProcessID})
+			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
 			n.identity.probeAt = n.now.Add(n.cfg.LeasePeriod / 2)
 		}
 	}
@@ -46,7 +46,7 @@ func (n *Node) askWhatWasAcknowledged() {
 // since at the next start no peer may remember. The image may be older than the member id in
 // question; that id is voided too, or this node would take it a second time as it catches up.
 func (n *Node) checkForRollback(from Seat, m *Identity) {
-	if n.identity.member != 0 && m.Life == n.cfg.ProcessID {
+	if n.identity.member != 0 && m.ProcessID == n.cfg.ProcessID {
 		n.identity.answered = n.identity.answered.With(from)
 	}
 	id := cmp.Or(m.AckedBy, n.identity.member)

@@ -17,18 +17,18 @@ func TestAmnesia_AStartAsksUntilItIsAnswered(t *testing.T) {
 		s.now = max(s.now, n.identity.probeAt)
 		for _, env := range s.step(Tick{}).Send {
 			if m, ok := env.Msg.(*Probe); ok {
-				require.Equal(t, n.cfg.ProcessID, m.Life)
+				require.Equal(t, n.cfg.ProcessID, m.ProcessID)
 				seats = seats.With(env.To)
 			}
 		}
 		return seats
 	}
 	require.Equal(t, SeatSet(0b110), asked())
-	s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Life: n.cfg.ProcessID + 1})
+	s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, ProcessID: n.cfg.ProcessID + 1})
 	require.Equal(t, SeatSet(0b110), asked(), "an answer to an earlier process is none")
-	s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Life: n.cfg.ProcessID})
+	s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, ProcessID: n.cfg.ProcessID})
 	require.Equal(t, SeatSet(0b100), asked())
-	s.hear(2, &Identity{Genesis: s.g, Adopted: 0b111, Life: n.cfg.ProcessID})
+	s.hear(2, &Identity{Genesis: s.g, Adopted: 0b111, ProcessID: n.cfg.ProcessID})
 	require.Zero(t, asked())
 	require.Equal(t, Never, n.identity.probeAt)
 }
@@ -48,7 +48,7 @@ func TestAmnesia_ARolledBackNodeVotesForNothing(t *testing.T) {
 		{Acknowledged{Ballot{b2.Round, b2.Member + 1}, 2}, true},
 	} {
 		s := newSolo(t, held)
-		s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Life: s.n.cfg.ProcessID, Acked: c.acked})
+		s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, ProcessID: s.n.cfg.ProcessID, Acked: c.acked})
 		require.Equal(t, c.forgot, len(s.eff.Append) > 0, "%+v", c.acked)
 		if c.forgot {
 			require.Equal(t, []Record{{Kind: RecordForgotten, Instance: 2, Ballot: Ballot{Member: 1}}}, s.eff.Append)
@@ -75,9 +75,9 @@ func TestAmnesia_WhatIsRemembered(t *testing.T) {
 	s := newSolo(t, Restored{}).lead(Entry{1, b1, val("x")})
 	b := s.n.Ballot()
 	told := func() Acknowledged {
-		s.step(Deliver{Envelope{From: 1, To: 0, FromInc: s.g.Voters[1].Incarnation, Msg: &Probe{Life: 7}}})
+		s.step(Deliver{Envelope{From: 1, To: 0, FromInc: s.g.Voters[1].Incarnation, Msg: &Probe{ProcessID: 7}}})
 		m := sent[*Identity](s.eff.SendAfterSync)
-		require.Equal(t, uint64(7), m.Life)
+		require.Equal(t, uint64(7), m.ProcessID)
 		return m.Acked
 	}
 	require.Equal(t, Acknowledged{b, 1}, told())

@@ -21,7 +21,7 @@ type members struct {
 	departed      Member       // the voter that left at the last boundary; if it was master, it has yet to hand over
 	newestEpoch   Instance     // the highest epoch that any node was heard to be in
 	resumedBallot Ballot       // in which the master that chose the boundary campaigns to succeed itself
-	reportAt      Instant      // when the next Report is due
+	reportAt      Time         // when the next Report is due
 }
 
 // Membership returns the members as far as this node knows what is chosen; none while it is blank.
@@ -48,7 +48,7 @@ func (n *Node) proposable() Instance {
 // chosen. The rest has nothing to prove, so a majority chooses it under every rule: a datacentre
 // that is lost now would block it with no instance left for a waiver.
 func (n *Node) pastUpdates() bool {
-	return n.changing() && n.learner.commit >= n.locality.setting.Members.At+n.alpha()
+	return n.changing() && n.learner.commit >= n.locality.setting.Members.Instance+n.alpha()
 }
 
 // fillToBoundary proposes no-ops for the instances that the old voters have left, in two
@@ -59,7 +59,7 @@ func (n *Node) fillToBoundary() {
 	}
 	through := n.proposable()
 	if !n.pastUpdates() {
-		through = min(through, n.locality.setting.Members.At+n.alpha())
+		through = min(through, n.locality.setting.Members.Instance+n.alpha())
 	}
 	from := n.nextInstance()
 	var values []Value
@@ -85,7 +85,7 @@ func (n *Node) followMembership() {
 	case n.identity.genesis == nil:
 	case m.Epoch != n.members.Epoch:
 		n.crossBoundary()
-	case m.At != n.members.At:
+	case m.Instance != n.members.Instance:
 		n.seatMembers()
 	}
 }
@@ -94,7 +94,7 @@ func (n *Node) followMembership() {
 // be chosen. After damage the setting may know more than the commit index.
 func (n *Node) settleSetting() {
 	s := &n.locality.setting
-	if next := max(n.learner.commit, s.At) + 1; s.Members.Change.dueAt(next) {
+	if next := max(n.learner.commit, s.Instance) + 1; s.Members.Change.dueAt(next) {
 		*s = s.InForce(next)
 	}
 }
@@ -196,7 +196,7 @@ func (n *Node) onNewMemberID() {
 
 // entering reports whether a chosen change gives this disk a vote.
 func (n *Node) entering() bool {
-	return n.locality.setting.Members.Change.In.Incarnation == n.cfg.Incarnation
+	return n.locality.setting.Members.Change.Added.Incarnation == n.cfg.Incarnation
 }
 
 // hearOfEpoch starts to catch up from a node of a later epoch, even an unknown one: all voters that

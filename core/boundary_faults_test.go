@@ -16,7 +16,7 @@ func TestBoundary_ASettingFromBehindItCanBeRead(t *testing.T) {
 	c := founded(t, "a@x b@x c@y")
 	c.must(VerbRemove, "b", "")
 	m := c.elect()
-	c.step(m, Waive{Datacentre: "y", Waived: true, Ticket: 1})
+	c.step(m, Waive{Datacentre: "y", Waived: true, RequestID: 1})
 	c.run(testLease)
 	c.start(m)
 	require.True(t, m.node.Setting().Has("y"))
@@ -48,7 +48,7 @@ func TestBoundary_TheLastNoopsLeaveRoomForAWaiverThatIsStillNeeded(t *testing.T)
 		c.run(testLease / 4)
 		for _, h := range c.hosts {
 			if !h.down {
-				c.step(h, Waive{Datacentre: m.cfg.Seats[m.cfg.Self].Datacentre, Waived: true, Ticket: 1})
+				c.step(h, Waive{Datacentre: m.cfg.Seats[m.cfg.Self].Datacentre, Waived: true, RequestID: 1})
 			}
 		}
 	}

@@ -20,7 +20,7 @@ func (c *cluster) untilChosen(o Order) *host {
 func TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt(t *testing.T) {
 	c := founded(t, "a b c")
 	m := c.untilChosen(orderOf(VerbRemove, c.followers()[0].name(), "")).node
-	last, b := m.members.At+m.acceptWindow(KindLocality)-1, m.Ballot()
+	last, b := m.members.Instance+m.acceptWindow(KindLocality)-1, m.Ballot()
 	c.until("the last instance of the old voters", testLease, func() bool {
 		if m.Commit() < last {
 			require.Len(t, m.members.Voters, 3, "a master that doesn't know of the change may propose up to here")
@@ -31,7 +31,7 @@ func TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt(t *testing.T) {
 	require.Zero(t, m.LeaseEnd())
 	require.Equal(t, RoleCandidate, m.Role())
 	require.True(t, b.Less(m.Ballot()))
-	require.True(t, m.Waits(), "clients stay")
+	require.True(t, m.AcceptsRequests(), "clients stay")
 }
 
 // Messages and syncs take a millisecond each.
@@ -71,7 +71,7 @@ func TestBoundary_ADatacentreThatIsLostOnTheWayCanBeWaived(t *testing.T) {
 		c.run(time.Duration(delay) * time.Millisecond)
 		f.down = true
 		c.run(testLease / 4)
-		c.step(m, Waive{Datacentre: f.cfg.Seats[f.cfg.Self].Datacentre, Waived: true, Ticket: 1})
+		c.step(m, Waive{Datacentre: f.cfg.Seats[f.cfg.Self].Datacentre, Waived: true, RequestID: 1})
 		c.update()
 	}
 }
@@ -100,23 +100,23 @@ func TestSleeper_LearnsFromStrangersInAnswerToItsOwnQuestion(t *testing.T) {
 func TestMembership_MadeFromAnOlderOneIsVoid(t *testing.T) {
 	entry := func(base, at Instance, c Change) Value {
 		m := soloGenesis().Membership()
-		m.At, m.Change = at, c
+		m.Instance, m.Change = at, c
 		return MembersValue(base, m)
 	}
 	s, err := Setting{}.with(5, entry(0, 5, Change{}))
 	require.NoError(t, err)
-	s, _ = s.with(6, entry(0, 6, Change{From: 102, Out: "n1"}))
-	require.Equal(t, Instance(5), s.Members.At)
-	s, _ = s.with(7, entry(5, 7, Change{From: 103, Out: "n2"}))
-	s, _ = s.with(8, entry(7, 8, Change{From: 104, Out: "n0"}))
+	s, _ = s.with(6, entry(0, 6, Change{From: 102, Removed: "n1"}))
+	require.Equal(t, Instance(5), s.Members.Instance)
+	s, _ = s.with(7, entry(5, 7, Change{From: 103, Removed: "n2"}))
+	s, _ = s.with(8, entry(7, 8, Change{From: 104, Removed: "n0"}))
 	require.Len(t, s.InForce(102).Members.Voters, 3)
 	require.Equal(t, []string{"n0", "n1"}, namesOf(s.InForce(200).Members.Voters))
 }
 
 func FuzzMembership(f *testing.F) {
 	m := soloGenesis().Membership()
-	m.At, m.Change, m.Learners, m.Joining = 3, Change{From: 9, Out: "n1", In: Member{Name: "x", ID: 2}}, []Member{{Name: "x"}}, "x"
-	f.Add(EncodeSetting(nil, Setting{At: 4, Waived: []string{"a"}, Provisional: []string{"a"}, Members: m}))
+	m.Instance, m.Change, m.Learners, m.Joining = 3, Change{From: 9, Removed: "n1", Added: Member{Name: "x", ID: 2}}, []Member{{Name: "x"}}, "x"
+	f.Add(EncodeSetting(nil, Setting{Instance: 4, Waived: []string{"a"}, Provisional: []string{"a"}, Members: m}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := DecodeSetting(b)
 		if err != nil || len(b) == 0 {
@@ -126,8 +126,8 @@ func FuzzMembership(f *testing.F) {
 		require.NoError(t, err)
 		require.Equal(t, s, again)
 		if n, err := New(soloConfig(), Restored{Genesis: soloGenesis(), Setting: b}, 1); err == nil {
-			n.Step(Instant(time.Hour), Tick{})
-			n.Step(Instant(time.Hour), DropMaster{})
+			n.Step(Time(time.Hour), Tick{})
+			n.Step(Time(time.Hour), DropMaster{})
 		}
 	})
 }
@@ -154,7 +154,7 @@ func randomChanges(t *testing.T, r *rand.Rand) {
 			if h := anyHost(); r.IntN(3000) == 0 || h.node.changing() && r.IntN(100) == 0 {
 				c.start(h)
 			}
-			if m := c.master(); m != nil && m.node.Room() > 0 && r.IntN(100) == 0 {
+			if m := c.master(); m != nil && m.node.FreeSlots() > 0 && r.IntN(100) == 0 {
 				c.propose(m, fmt.Sprint(c.now))
 			}
 			return false

@@ -15,7 +15,7 @@ const testLease = 2 * time.Second
 type solo struct {
 	t   *testing.T
 	n   *Node
-	now Instant
+	now Time
 	eff *Effects
 	g   *Genesis
 }
@@ -75,9 +75,9 @@ func sent[M Message](envs []Envelope) (found M) {
 // lead makes n0 master with n1's promise, reporting entries.
 func (s *solo) lead(entries ...Entry) *solo {
 	s.wait(time.Minute)
-	ask := sent[*Ask](s.eff.Send)
+	ask := sent[*PreVote](s.eff.Send)
 	require.NotNil(s.t, ask, "%v", s.n)
-	s.hear(1, &AskYes{B: ask.B})
+	s.hear(1, &PreVoteGranted{B: ask.B})
 	s.synced()
 	s.hear(1, &Promise{B: ask.B, From: ask.From, Commit: ask.From - 1, Entries: entries})
 	require.Equal(s.t, RoleMaster, s.n.Role())
@@ -91,8 +91,8 @@ func val(s string) Value { return EncodeBatch([][]byte{[]byte(s)}) }
 func TestPrepare_LeavesOnlyAfterTheOwnPromiseIsDurable(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.wait(time.Minute)
-	ask := sent[*Ask](s.eff.Send)
-	s.hear(2, &AskYes{B: ask.B})
+	ask := sent[*PreVote](s.eff.Send)
+	s.hear(2, &PreVoteGranted{B: ask.B})
 	require.Nil(t, sent[*Prepare](s.eff.Send))
 	require.NotNil(t, sent[*Prepare](s.eff.SendAfterSync))
 	require.True(t, s.eff.Save)
@@ -101,8 +101,8 @@ func TestPrepare_LeavesOnlyAfterTheOwnPromiseIsDurable(t *testing.T) {
 
 func TestPreVote_HasNoDurableEffect(t *testing.T) {
 	s := newSolo(t, Restored{})
-	s.hear(1, &Ask{B: b1, From: 1})
-	require.NotNil(t, sent[*AskYes](s.eff.Send))
+	s.hear(1, &PreVote{B: b1, From: 1})
+	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send))
 	require.False(t, s.eff.Save)
 	require.True(t, s.n.Promised().IsZero())
 }
@@ -224,7 +224,7 @@ func TestP2c_TheHighestReportedBallotIsProposedAgain(t *testing.T) {
 	s.lead(Entry{1, b2, val("high")}, Entry{2, b1, val("low")})
 	values := []Value{val("high"), val("own"), BarrierValue(s.n.Ballot())}
 	require.Equal(t, values, sent[*Accept](s.eff.Send).Values)
-	require.Zero(t, s.n.Room(), "not before the barrier is chosen")
+	require.Zero(t, s.n.FreeSlots(), "not before the barrier is chosen")
 }
 
 func TestMaster_ItsOwnVoteCountsWhenItsLogIsDurable(t *testing.T) {
@@ -253,7 +253,7 @@ func TestMaster_LeavesItsBallotWhenMoreIsChosen(t *testing.T) {
 	require.Equal(t, &Fetch{From: 1, Through: 9}, sent[*Fetch](s.eff.Send))
 	s.wait(10 * time.Millisecond)
 	require.Nil(t, sent[*Accept](s.eff.Send))
-	require.Nil(t, sent[*Ask](s.eff.Send), "it doesn't lead below 9 while that peer is in reach")
+	require.Nil(t, sent[*PreVote](s.eff.Send), "it doesn't lead below 9 while that peer is in reach")
 }
 
 func TestMaster_NeverCatchesUp(t *testing.T) {
@@ -296,8 +296,8 @@ func TestStepDown_StaysAwayForTwoPeriods(t *testing.T) {
 	require.Nil(t, sent[*Heartbeat](s.eff.Send))
 	s.wait(testLease)
 	require.Equal(t, RoleFollower, s.n.Role())
-	s.hear(2, &Ask{B: Ballot{50, 3}, From: 9})
-	require.NotNil(t, sent[*AskYes](s.eff.Send), "it answers as one who holds no lease")
+	s.hear(2, &PreVote{B: Ballot{50, 3}, From: 9})
+	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send), "it answers as one who holds no lease")
 	s.wait(testLease + testLease/4)
 	require.Equal(t, RoleAsking, s.n.Role())
 }
@@ -308,13 +308,13 @@ func TestGrant_KeepsEveryoneElseAway(t *testing.T) {
 	s.hear(1, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 1})
 	require.True(t, sent[*HeartbeatReply](s.eff.Send).Granted)
 	s.wait(testLease + 2*Drift(testLease) - 10000)
-	s.hear(2, &Ask{B: b2, From: 1})
+	s.hear(2, &PreVote{B: b2, From: 1})
 	require.Equal(t, RefusedGrant, sent[*Nack](s.eff.SendAfterSync).Reason)
-	s.hear(1, &Ask{B: b3, From: 1})
-	require.NotNil(t, sent[*AskYes](s.eff.Send), "the owner may raise its ballot")
+	s.hear(1, &PreVote{B: b3, From: 1})
+	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send), "the owner may raise its ballot")
 	s.wait(20000)
-	s.hear(2, &Ask{B: b2, From: 1})
-	require.NotNil(t, sent[*AskYes](s.eff.Send))
+	s.hear(2, &PreVote{B: b2, From: 1})
+	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send))
 }
 
 func TestGrant_IsForTheCarriedPeriod(t *testing.T) {
@@ -322,7 +322,7 @@ func TestGrant_IsForTheCarriedPeriod(t *testing.T) {
 	s.wait(2 * time.Minute)
 	s.hear(1, &Heartbeat{B: b1, Round: 1, Period: 20 * time.Second, First: 1})
 	s.wait(20 * time.Second)
-	s.hear(2, &Ask{B: b2, From: 1})
+	s.hear(2, &PreVote{B: b2, From: 1})
 	require.Equal(t, RefusedGrant, sent[*Nack](s.eff.SendAfterSync).Reason)
 }
 
@@ -343,15 +343,15 @@ func TestGrant_IsNotToldBeforeARestartWouldRememberIt(t *testing.T) {
 
 func TestQuarantine_HonoursTheOwnerOfTheDurablePromise(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}})
-	s.hear(2, &Ask{B: b2, From: 1})
+	s.hear(2, &PreVote{B: b2, From: 1})
 	require.Equal(t, RefusedQuarantine, sent[*Nack](s.eff.SendAfterSync).Reason)
 	s.hear(2, &Prepare{B: b2, From: 1})
 	require.Equal(t, RefusedQuarantine, sent[*Nack](s.eff.SendAfterSync).Reason)
-	s.hear(1, &Ask{B: b3, From: 1})
-	require.NotNil(t, sent[*AskYes](s.eff.Send))
+	s.hear(1, &PreVote{B: b3, From: 1})
+	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send))
 	s.wait(testLease + 2*Drift(testLease))
-	s.hear(2, &Ask{B: b2, From: 1})
-	require.NotNil(t, sent[*AskYes](s.eff.Send))
+	s.hear(2, &PreVote{B: b2, From: 1})
+	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send))
 }
 
 func TestLease_CountsFromTheRequestAndOfOneRound(t *testing.T) {

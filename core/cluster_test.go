@@ -16,7 +16,7 @@ import (
 // one clock. The real host for randomized work is package sim.
 type cluster struct {
 	t       *testing.T
-	now     Instant
+	now     Time
 	hosts   []*host
 	wires   []wire
 	seq     int
@@ -31,7 +31,7 @@ type cluster struct {
 }
 
 type wire struct {
-	at  Instant
+	at  Time
 	seq int
 	env Envelope // From and To are places in hosts
 }
@@ -44,13 +44,13 @@ type host struct {
 	entries map[Instance]Entry // durable accepted entries
 	volat   []batch            // appended, not yet durable
 	held    []batch            // messages waiting: position and envelopes
-	syncAt  Instant
-	wake    Instant
+	syncAt  Time
+	wake    Time
 	applied Instance
 	values  map[Instance]Value
 	failed  []Failure
 	ended   []Outcome
-	marks   func(Instance) []Mark // of its state machine, after an instance
+	marks   func(Instance) []Digest // of its state machine, after an instance
 	stall   bool
 	down    bool
 }
@@ -175,7 +175,7 @@ func (c *cluster) apply(h *host) {
 		h.applied = commit
 		c.step(h, Applied{Through: commit})
 		for i := from; h.marks != nil && i <= commit; i++ {
-			c.step(h, Marks{h.marks(i)})
+			c.step(h, Digests{h.marks(i)})
 		}
 	}
 }
@@ -315,7 +315,7 @@ func (c *cluster) until(what string, d time.Duration, done func() bool) {
 	}
 }
 
-func (c *cluster) runUntil(end Instant, done func() bool) {
+func (c *cluster) runUntil(end Time, done func() bool) {
 	for !done() {
 		sort.Slice(c.wires, func(a, b int) bool {
 			return c.wires[a].at < c.wires[b].at || c.wires[a].at == c.wires[b].at && c.wires[a].seq < c.wires[b].seq
@@ -383,8 +383,8 @@ func (c *cluster) elect() *host {
 }
 
 func (c *cluster) propose(h *host, text string) {
-	require.Positive(c.t, h.node.Room())
-	c.step(h, Propose{Ticket: 1, Value: EncodeBatch([][]byte{[]byte(text)})})
+	require.Positive(c.t, h.node.FreeSlots())
+	c.step(h, Propose{RequestID: 1, Value: EncodeBatch([][]byte{[]byte(text)})})
 }
 
 // settled reports whether every live node has applied what one of them has.

@@ -87,12 +87,12 @@ func AddresseeOf(envelope []byte) (to Incarnation) {
 func appendMessage(dst []byte, msg Message) []byte {
 	switch m := msg.(type) {
 	case *Probe:
-		return appendUint64(dst, m.Life)
+		return appendUint64(dst, m.ProcessID)
 	case *Identity:
 		return appendIdentity(dst, m)
-	case *Ask:
+	case *PreVote:
 		return appendUint64(appendBallot(dst, m.B), uint64(m.From))
-	case *AskYes:
+	case *PreVoteGranted:
 		return appendBallot(dst, m.B)
 	case *Prepare:
 		return appendUint64(appendBallot(dst, m.B), uint64(m.From))
@@ -112,24 +112,24 @@ func appendMessage(dst []byte, msg Message) []byte {
 	case *Heartbeat:
 		dst = appendUint64(appendUint64(appendBallot(dst, m.B), m.Round), uint64(m.Period))
 		dst = appendUint64(appendUint64(appendUint64(dst, uint64(m.First)), uint64(m.Commit)), uint64(m.Last))
-		return appendDigestReports(dst, m.Marks)
+		return appendDigestReports(dst, m.Digests)
 	case *HeartbeatReply:
 		dst = appendBool(appendUint64(appendBallot(dst, m.B), m.Round), m.Granted)
 		dst = appendUint64(appendUint64(appendBallot(dst, m.Promised), uint64(m.Last)), uint64(m.Commit))
-		return appendDigests(appendBool(appendBool(appendBool(dst, m.Fit), m.Wants), m.Lags), m.Marks)
+		return appendDigests(appendBool(appendBool(appendBool(dst, m.Ready), m.WantsToLead), m.Lags), m.Digests)
 	case *Fetch:
 		return appendUint64(appendUint64(dst, uint64(m.From)), uint64(m.Through))
 	case *Entries:
 		return appendEntries(appendUint64(dst, uint64(m.Commit)), m.Entries)
 	case *Release:
 		return appendBallot(dst, m.B)
-	case *StandNow:
+	case *TimeoutNow:
 		return appendUint64(appendBallot(dst, m.B), uint64(m.Commit))
 	case *Report:
 		dst = appendBool(appendBool(appendMemberID(appendUint64(dst, uint64(m.Applied)), m.VoidID), m.Damaged), m.MayLead)
-		return appendDigests(appendString(dst, m.Address), m.Marks)
+		return appendDigests(appendString(dst, m.Address), m.Digests)
 	case *ReportReply:
-		return appendDigests(appendUint64(dst, uint64(m.Commit)), m.Marks)
+		return appendDigests(appendUint64(dst, uint64(m.Commit)), m.Digests)
 	case *SnapshotOffer, *SnapshotFetch, *SnapshotChunk:
 		return appendSnapshot(dst, msg)
 	default:
@@ -140,13 +140,13 @@ func appendMessage(dst []byte, msg Message) []byte {
 func decodeMessage(d *decoder, kind MessageKind) Message {
 	switch kind {
 	case KindProbe:
-		return &Probe{Life: d.U64()}
+		return &Probe{ProcessID: d.U64()}
 	case KindIdentity:
 		return decodeIdentity(d)
-	case KindAsk:
-		return &Ask{B: d.ballot(), From: d.instance()}
-	case KindAskYes:
-		return &AskYes{B: d.ballot()}
+	case KindPreVote:
+		return &PreVote{B: d.ballot(), From: d.instance()}
+	case KindPreVoteGranted:
+		return &PreVoteGranted{B: d.ballot()}
 	case KindPrepare:
 		return &Prepare{B: d.ballot(), From: d.instance()}
 	case KindPromise:
@@ -163,25 +163,25 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 		return &Chosen{B: d.ballot(), Commit: d.instance()}
 	case KindHeartbeat:
 		return &Heartbeat{B: d.ballot(), Round: d.U64(), Period: time.Duration(d.U64()),
-			First: d.instance(), Commit: d.instance(), Last: d.instance(), Marks: d.digestReports()}
+			First: d.instance(), Commit: d.instance(), Last: d.instance(), Digests: d.digestReports()}
 	case KindHeartbeatReply:
 		return &HeartbeatReply{B: d.ballot(), Round: d.U64(), Granted: d.Bool(),
 			Promised: d.ballot(), Last: d.instance(), Commit: d.instance(),
-			Fit: d.Bool(), Wants: d.Bool(), Lags: d.Bool(), Marks: d.digests()}
+			Ready: d.Bool(), WantsToLead: d.Bool(), Lags: d.Bool(), Digests: d.digests()}
 	case KindFetch:
 		return &Fetch{From: d.instance(), Through: d.instance()}
 	case KindEntries:
 		return &Entries{Commit: d.instance(), Entries: d.entries(MaxEntries)}
 	case KindRelease:
 		return &Release{B: d.ballot()}
-	case KindStandNow:
-		return &StandNow{B: d.ballot(), Commit: d.instance()}
+	case KindTimeoutNow:
+		return &TimeoutNow{B: d.ballot(), Commit: d.instance()}
 	case KindReport:
-		m := &Report{Applied: d.instance(), VoidID: MemberID(d.U32()), Damaged: d.Bool(), MayLead: d.Bool(), Address: d.Text(), Marks: d.digests()}
+		m := &Report{Applied: d.instance(), VoidID: MemberID(d.U32()), Damaged: d.Bool(), MayLead: d.Bool(), Address: d.Text(), Digests: d.digests()}
 		d.Failed = d.Failed || len(m.Address) > MaxAddressBytes
 		return m
 	case KindReportReply:
-		return &ReportReply{Commit: d.instance(), Marks: d.digests()}
+		return &ReportReply{Commit: d.instance(), Digests: d.digests()}
 	case KindSnapshotOffer, KindSnapshotFetch, KindSnapshotChunk:
 		return decodeSnapshot(d, kind)
 	default:
@@ -191,7 +191,7 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 
 func appendIdentity(dst []byte, m *Identity) []byte {
 	dst = appendUint64(appendBool(dst, m.Blank), m.Voters)
-	dst = appendUint64(appendUint64(dst, uint64(m.Adopted)), m.Life)
+	dst = appendUint64(appendUint64(dst, uint64(m.Adopted)), m.ProcessID)
 	dst = appendUint64(appendBallot(dst, m.Acked.B), uint64(m.Acked.Through))
 	if m.Genesis == nil {
 		return binary.LittleEndian.AppendUint32(dst, 0)
@@ -203,7 +203,7 @@ func appendIdentity(dst []byte, m *Identity) []byte {
 }
 
 func decodeIdentity(d *decoder) Message {
-	m := &Identity{Blank: d.Bool(), Voters: d.U64(), Adopted: SeatSet(d.U64()), Life: d.U64(),
+	m := &Identity{Blank: d.Bool(), Voters: d.U64(), Adopted: SeatSet(d.U64()), ProcessID: d.U64(),
 		Acked: Acknowledged{B: d.ballot(), Through: d.instance()}}
 	size := d.U32()
 	if size > MaxGenesisBytes {

@@ -51,7 +51,7 @@ func (d *decoder) bounded(limit int) []byte {
 // maxDigests bounds the digests of one message.
 const maxDigests = 64
 
-func appendDigests(dst []byte, digests []Mark) []byte {
+func appendDigests(dst []byte, digests []Digest) []byte {
 	dst = append(dst, byte(len(digests)))
 	for i := range digests {
 		dst = appendDigest(dst, &digests[i])
@@ -59,47 +59,47 @@ func appendDigests(dst []byte, digests []Mark) []byte {
 	return dst
 }
 
-func appendDigest(dst []byte, m *Mark) []byte {
+func appendDigest(dst []byte, m *Digest) []byte {
 	dst = append(appendUint64(dst, uint64(m.Instance)), byte(m.Kind))
 	return append(dst, m.Sum[:]...)
 }
 
-func appendDigestReports(dst []byte, digests []MarkReport) []byte {
+func appendDigestReports(dst []byte, digests []DigestReport) []byte {
 	dst = append(dst, byte(len(digests)))
 	for i := range digests {
-		dst = binary.LittleEndian.AppendUint64(appendDigest(dst, &digests[i].Mark), uint64(digests[i].Agree))
+		dst = binary.LittleEndian.AppendUint64(appendDigest(dst, &digests[i].Digest), uint64(digests[i].Agree))
 	}
 	return dst
 }
 
-func (d *decoder) digest() (m Mark) {
-	m.Instance, m.Kind = d.instance(), MarkKind(d.U8())
+func (d *decoder) digest() (m Digest) {
+	m.Instance, m.Kind = d.instance(), DigestKind(d.U8())
 	copy(m.Sum[:], d.Take(len(m.Sum)))
 	return m
 }
 
-func (d *decoder) digests() []Mark {
+func (d *decoder) digests() []Digest {
 	n := int(d.U8())
 	if n > maxDigests {
 		d.Failed = true
 		return nil
 	}
-	var digests []Mark
+	var digests []Digest
 	for range n {
 		digests = append(digests, d.digest())
 	}
 	return digests
 }
 
-func (d *decoder) digestReports() []MarkReport {
+func (d *decoder) digestReports() []DigestReport {
 	n := int(d.U8())
 	if n > maxDigests {
 		d.Failed = true
 		return nil
 	}
-	var digests []MarkReport
+	var digests []DigestReport
 	for range n {
-		digests = append(digests, MarkReport{Mark: d.digest(), Agree: SeatSet(d.U64())})
+		digests = append(digests, DigestReport{Digest: d.digest(), Agree: SeatSet(d.U64())})
 	}
 	return digests
 }

@@ -22,15 +22,15 @@ func samples() []Message {
 	b := Ballot{7, 2}
 	entries := []Entry{{4, Ballot{6, 1}, BarrierValue(b)}, {5, b, EncodeBatch([][]byte{{}, []byte("xy")})}}
 	return []Message{&Probe{}, &Identity{Blank: true, Voters: 5}, &Identity{Genesis: sampleGenesis(), Adopted: 3},
-		&Ask{b, 4}, &AskYes{b}, &Prepare{b, 4}, &Promise{B: b, From: 4, Commit: 3, Entries: entries,
+		&PreVote{b, 4}, &PreVoteGranted{b}, &Prepare{b, 4}, &Promise{B: b, From: 4, Commit: 3, Entries: entries,
 			Unknown: []Unknown{{9, b}}}, &Behind{b, 8}, &Nack{b, RefusedGrant, b, 3},
 		&Accept{B: b, First: 2, Commit: 3, From: 4, Values: []Value{{1}, {2, 3}}}, &Accepted{b, 5, 4}, &Chosen{b, 4},
-		&Heartbeat{b, 3, time.Second, 2, 3, 5, []MarkReport{{Mark{3, MarkChain, [16]byte{1}}, 5}}},
-		&HeartbeatReply{b, 3, true, b, 5, 4, true, false, true, []Mark{{3, MarkContent, [16]byte{2}}}}, &Fetch{3, 9},
-		&Entries{Commit: 9, Entries: entries}, &Release{b}, &StandNow{b, 7}, &SnapshotOffer{8, 9},
+		&Heartbeat{b, 3, time.Second, 2, 3, 5, []DigestReport{{Digest{3, DigestChain, [16]byte{1}}, 5}}},
+		&HeartbeatReply{b, 3, true, b, 5, 4, true, false, true, []Digest{{3, DigestContent, [16]byte{2}}}}, &Fetch{3, 9},
+		&Entries{Commit: 9, Entries: entries}, &Release{b}, &TimeoutNow{b, 7}, &SnapshotOffer{8, 9},
 		&SnapshotFetch{8, false, []byte("key")}, &SnapshotChunk{Instance: 8, Done: true, After: 10,
 			Manifest: []byte("m"), Bytes: []byte("entries")},
-		&Report{7, 2, true, true, "address", []Mark{{3, MarkContent, [16]byte{2}}}}, &ReportReply{9, []Mark{{3, MarkChain, [16]byte{1}}}}}
+		&Report{7, 2, true, true, "address", []Digest{{3, DigestContent, [16]byte{2}}}}, &ReportReply{9, []Digest{{3, DigestChain, [16]byte{1}}}}}
 }
 
 func TestEnvelope_EveryKindRoundTrips(t *testing.T) {

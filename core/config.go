@@ -30,14 +30,14 @@ type Config struct {
 	// NewCluster is a fresh random incarnation, used only if this node makes the
 	// genesis.
 	NewCluster Incarnation
-	// Existing is the incarnation, as String prints it, of the only cluster that this node may
+	// ClusterIncarnation is the incarnation, as String prints it, of the only cluster that this node may
 	// belong to: it founds none, however blank all disks look. Empty: it may.
-	Existing    string
-	LeasePeriod time.Duration
-	Alpha       uint32 // used only in a genesis that this node makes
-	Delta       uint32 // likewise; see Genesis
-	FlightBytes int    // bounds the undecided values, unless there is only one; 0: MaxFlightBytes
-	Seed        uint64 // seeds the jitter; safety doesn't depend on it
+	ClusterIncarnation string
+	LeasePeriod        time.Duration
+	Alpha              uint32 // used only in a genesis that this node makes
+	Delta              uint32 // likewise; see Genesis
+	FlightBytes        int    // bounds the undecided values, unless there is only one; 0: MaxFlightBytes
+	Seed               uint64 // seeds the jitter; safety doesn't depend on it
 	// ProcessID tells this process from earlier ones on the same disk: not 0, and new at every start.
 	// Else a late answer to an earlier process could hide that the disk was rolled back (amnesia.go).
 	ProcessID uint64

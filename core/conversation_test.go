@@ -56,7 +56,7 @@ func TestConversations(t *testing.T) {
 			c.quietly(func() { c.elect(); c.run(50 * time.Millisecond) })
 			old := c.master()
 			c.propose(old, "a")
-			c.step(old, HandOver{To: NoSeat, Ticket: 9})
+			c.step(old, HandOver{To: NoSeat, RequestID: 9})
 			c.until("another serves", time.Second, func() bool { return c.master() != nil && c.master() != old })
 			c.run(20 * time.Millisecond)
 		}},
@@ -68,7 +68,7 @@ func TestConversations(t *testing.T) {
 				c.crash(int(2 - c.master().cfg.Self)) // the other one that may lead
 				c.run(1200 * time.Millisecond)
 			})
-			c.step(c.master(), HandOver{To: NoSeat, Ticket: 9})
+			c.step(c.master(), HandOver{To: NoSeat, RequestID: 9})
 			c.run(10 * time.Millisecond)
 		}},
 		{"preferred-takes-over", func(c *cluster) {
@@ -152,9 +152,9 @@ func prose(msg Message) string {
 			return "identity: blank"
 		}
 		return fmt.Sprintf("identity: of cluster %v, adopted by %v", m.Genesis.Cluster, m.Adopted)
-	case *Ask:
+	case *PreVote:
 		return fmt.Sprintf("ask %v from %d", m.B, m.From)
-	case *AskYes:
+	case *PreVoteGranted:
 		return fmt.Sprintf("yes to %v", m.B)
 	case *Prepare:
 		return fmt.Sprintf("prepare %v from %d", m.B, m.From)
@@ -172,22 +172,22 @@ func prose(msg Message) string {
 		return fmt.Sprintf("chosen through %d", m.Commit)
 	case *Heartbeat:
 		s := fmt.Sprintf("lease %v round %d for %v, commit %d, last %d", m.B, m.Round, m.Period, m.Commit, m.Last)
-		for _, r := range m.Marks {
-			s += fmt.Sprintf(", %v; with %v", proseMark(r.Mark), r.Agree)
+		for _, r := range m.Digests {
+			s += fmt.Sprintf(", %v; with %v", proseMark(r.Digest), r.Agree)
 		}
 		return s
 	case *HeartbeatReply:
 		s := fmt.Sprintf("granted=%v %v round %d, last %d, commit %d", m.Granted, m.B, m.Round, m.Last, m.Commit)
-		if m.Wants {
+		if m.WantsToLead {
 			s += ", wants to lead"
 		}
-		for _, mark := range m.Marks {
+		for _, mark := range m.Digests {
 			s += fmt.Sprintf(", %v", proseMark(mark))
 		}
 		return s
 	case *Release:
 		return fmt.Sprintf("release %v", m.B)
-	case *StandNow:
+	case *TimeoutNow:
 		return fmt.Sprintf("stand now: %v ended at %d", m.B, m.Commit)
 	case *Fetch:
 		return fmt.Sprintf("fetch %d..%d", m.From, m.Through)
@@ -202,7 +202,7 @@ var refusals = map[Refusal]string{RefusedPromised: "promised another", RefusedGr
 	RefusedNotVoter: "no voter", RefusedDamaged: "damaged log",
 	RefusedForgotten: "older disk"}
 
-func proseMark(m Mark) string { return fmt.Sprintf("%v at %d is %x", m.Kind, m.Instance, m.Sum[:2]) }
+func proseMark(m Digest) string { return fmt.Sprintf("%v at %d is %x", m.Kind, m.Instance, m.Sum[:2]) }
 
 func proseAccept(m *Accept) string {
 	if len(m.Values) == 0 {

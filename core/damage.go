@@ -26,7 +26,7 @@ type damage struct {
 	// commitAtStart is the commit index when the node started: everything above it is learned again.
 	commitAtStart Instance
 	// progressAt is when this node last learned something, or asked for a barrier, or started.
-	progressAt Instant
+	progressAt Time
 }
 
 func (d *damage) any() bool { return len(d.unknown) > 0 }

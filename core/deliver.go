@@ -107,7 +107,7 @@ func (n *Node) maySay(env *Envelope) bool {
 		return n.fromVoter(env) || n.wasAsked(env)
 	case *Release:
 		return n.senderID(env) != 0
-	case *StandNow:
+	case *TimeoutNow:
 		return n.senderID(env) != 0 && env.Epoch == n.members.Epoch
 	default:
 		return n.fromVoter(env) && env.Epoch == n.members.Epoch
@@ -141,7 +141,7 @@ func (n *Node) fromVoter(env *Envelope) bool {
 // to acceptors and learners mean the same in every role of a member. A cell
 // that is missing is "ignored", with a count.
 var expects = map[MessageKind][]Role{
-	KindAskYes:         {RoleAsking},
+	KindPreVoteGranted: {RoleAsking},
 	KindPromise:        {RoleCandidate},
 	KindAccepted:       {RoleMaster},
 	KindChosen:         {RoleMaster},
@@ -175,7 +175,7 @@ func (n *Node) fitsRoleAndBallot(env *Envelope) bool {
 // one of the addressee's own.
 func ballotOf(msg Message) (b Ballot, mine bool) {
 	switch m := msg.(type) {
-	case *Ask:
+	case *PreVote:
 		return m.B, false
 	case *Prepare:
 		return m.B, false
@@ -185,9 +185,9 @@ func ballotOf(msg Message) (b Ballot, mine bool) {
 		return m.B, false
 	case *Release:
 		return m.B, false
-	case *StandNow:
+	case *TimeoutNow:
 		return m.B, false
-	case *AskYes:
+	case *PreVoteGranted:
 		return m.B, true
 	case *Promise:
 		return m.B, true
@@ -209,7 +209,7 @@ func ballotOf(msg Message) (b Ballot, mine bool) {
 func (n *Node) onMemberMessage(env *Envelope) {
 	from := env.From
 	switch m := env.Msg.(type) {
-	case *Ask:
+	case *PreVote:
 		n.onPreVote(from, m)
 	case *Prepare:
 		n.heardProposer(m.B)
@@ -220,7 +220,7 @@ func (n *Node) onMemberMessage(env *Envelope) {
 	case *Heartbeat:
 		n.heardProposer(m.B)
 		n.onHeartbeat(from, m)
-	case *AskYes:
+	case *PreVoteGranted:
 		n.onPreVoteGranted(from, m)
 	case *Promise:
 		n.onPromise(from, m)
@@ -246,7 +246,7 @@ func (n *Node) onMemberMessage(env *Envelope) {
 		n.onSnapshotOffer(from, m)
 	case *Release:
 		n.onRelease(from, m)
-	case *StandNow:
+	case *TimeoutNow:
 		n.onTimeoutNow(from, m)
 	default:
 		assertf("no handler for message %T", m)

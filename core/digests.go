@@ -8,35 +8,35 @@ import (
 // Nodes compare digests to find one whose state machine has diverged (DESIGN.md, Digests): the same
 // history must give the same sums at the same instances.
 
-// Mark is a checksum of the state machine after an instance.
-type Mark struct {
+// Digest is a checksum of the state machine after an instance.
+type Digest struct {
 	Instance Instance
-	Kind     MarkKind
+	Kind     DigestKind
 	Sum      [16]byte
 }
 
-// MarkKind says what a digest covers.
-type MarkKind uint8
+// DigestKind says what a digest covers.
+type DigestKind uint8
 
 // The kinds of digests.
 const (
-	MarkChain   MarkKind = 1 + iota // the apply chain: values and results so far
-	MarkContent                     // all entries, at a freeze point
+	DigestChain   DigestKind = 1 + iota // the apply chain: values and results so far
+	DigestContent                       // all entries, at a freeze point
 )
 
 const digestKinds = 2
 
 // String returns the kind's name.
-func (k MarkKind) String() string {
-	if k == MarkContent {
+func (k DigestKind) String() string {
+	if k == DigestContent {
 		return "content"
 	}
 	return "apply chain"
 }
 
-// MarkReport is a digest of the master's and the data nodes known to have the same.
-type MarkReport struct {
-	Mark
+// DigestReport is a digest of the master's and the data nodes known to have the same.
+type DigestReport struct {
+	Digest
 	Agree SeatSet // by their places in the list of voters
 }
 
@@ -71,13 +71,13 @@ type digestTable struct {
 	doubt    [digestKinds]Instance     // the newest at which a node differs and no majority agrees; 0: none
 	verdict  Verdict                   // the conclusion from the fields above
 	reason   string                    // of the last difference, for people
-	freezeAt Instant                   // when a master in doubt proposes the next freeze point
+	freezeAt Time                      // when a master in doubt proposes the next freeze point
 	freezes  int                       // how many it has proposed so far
 }
 
 // keptDigest is a digest of this node's and what others have at that instance.
 type keptDigest struct {
-	Mark
+	Digest
 	agree  SeatSet // the nodes with the same sum, this one included
 	differ []seatSum
 }
@@ -87,7 +87,7 @@ type seatSum struct {
 	sum  [16]byte
 }
 
-func (k MarkKind) index() int { return int(k) - 1 }
+func (k DigestKind) index() int { return int(k) - 1 }
 
 // Verdict returns what the comparison of digests says of this node.
 func (n *Node) Verdict() Verdict { return n.digests.verdict }
@@ -99,14 +99,14 @@ func (n *Node) Divergence() string { return n.digests.reason }
 // Compared returns how many digests of other nodes were compared with this node's:
 // of apply chains, and of contents.
 func (n *Node) Compared() (chains, contents uint64) {
-	return n.digests.compared[MarkChain.index()], n.digests.compared[MarkContent.index()]
+	return n.digests.compared[DigestChain.index()], n.digests.compared[DigestContent.index()]
 }
 
 // trusted says whether this node may serve as far as the digests go.
 func (n *Node) trusted() bool { return n.digests.verdict == VerdictNone }
 
 // onDigests takes in new digests of the own state machine.
-func (n *Node) onDigests(digests []Mark) {
+func (n *Node) onDigests(digests []Digest) {
 	for _, m := range digests {
 		if m.Kind == 0 || m.Kind > digestKinds || m.Instance > n.learner.commit {
 			assertf("mark of kind %d at %d, commit index %d", m.Kind, m.Instance, n.learner.commit)
@@ -115,14 +115,14 @@ func (n *Node) onDigests(digests []Mark) {
 		if k := len(*kept); k > 0 && m.Instance <= (*kept)[k-1].Instance {
 			continue // a restarted state machine may repeat itself
 		}
-		*kept = append(*kept, keptDigest{Mark: m, agree: SeatSet(0).With(n.cfg.Self)})
+		*kept = append(*kept, keptDigest{Digest: m, agree: SeatSet(0).With(n.cfg.Self)})
 		if len(*kept) > keptDigests {
 			*kept = slices.Delete(*kept, 0, 1)
 		}
 	}
 }
 
-func (n *Node) keptDigest(kind MarkKind, i Instance) *keptDigest {
+func (n *Node) keptDigest(kind DigestKind, i Instance) *keptDigest {
 	if kind == 0 || kind > digestKinds {
 		return nil
 	}
@@ -136,11 +136,11 @@ func (n *Node) keptDigest(kind MarkKind, i Instance) *keptDigest {
 }
 
 // newestDigests are those that a follower sends to the master for comparison.
-func (n *Node) newestDigests() []Mark {
-	var out []Mark
+func (n *Node) newestDigests() []Digest {
+	var out []Digest
 	for _, kept := range n.digests.kept {
 		for _, m := range kept[max(0, len(kept)-sentDigests):] {
-			out = append(out, m.Mark)
+			out = append(out, m.Digest)
 		}
 	}
 	return out
@@ -148,18 +148,18 @@ func (n *Node) newestDigests() []Mark {
 
 // digestReports are what a master sends: its newest digests, and the newest of each kind on which a
 // follower differs, so that the follower hears of it.
-func (n *Node) digestReports() []MarkReport {
-	var out []MarkReport
+func (n *Node) digestReports() []DigestReport {
+	var out []DigestReport
 	for _, kept := range n.digests.kept {
 		newest := max(0, len(kept)-sentDigests)
 		for k := newest - 1; k >= 0; k-- {
 			if len(kept[k].differ) > 0 {
-				out = append(out, MarkReport{kept[k].Mark, n.ranks(kept[k].agree)})
+				out = append(out, DigestReport{kept[k].Digest, n.ranks(kept[k].agree)})
 				break
 			}
 		}
 		for _, m := range kept[newest:] {
-			out = append(out, MarkReport{m.Mark, n.ranks(m.agree)})
+			out = append(out, DigestReport{m.Digest, n.ranks(m.agree)})
 		}
 	}
 	return out
@@ -167,9 +167,9 @@ func (n *Node) digestReports() []MarkReport {
 
 // onMasterDigests is a follower's side: it learns the master's digests, and which voters agree with
 // them.
-func (n *Node) onMasterDigests(from Seat, reports []MarkReport) {
+func (n *Node) onMasterDigests(from Seat, reports []DigestReport) {
 	for _, r := range reports {
-		own := n.compare(from, r.Mark)
+		own := n.compare(from, r.Digest)
 		if own == nil {
 			continue
 		}
@@ -183,7 +183,7 @@ func (n *Node) onMasterDigests(from Seat, reports []MarkReport) {
 }
 
 // onFollowerDigests is a master's side. A peer that differs is told at once.
-func (n *Node) onFollowerDigests(from Seat, digests []Mark) {
+func (n *Node) onFollowerDigests(from Seat, digests []Digest) {
 	for _, m := range digests {
 		own := n.compare(from, m)
 		if own == nil {
@@ -198,7 +198,7 @@ func (n *Node) onFollowerDigests(from Seat, digests []Mark) {
 
 // compare records another node's digest beside this node's of the same instance, and returns the
 // latter; nil if there is none any more, or not yet.
-func (n *Node) compare(from Seat, m Mark) *keptDigest {
+func (n *Node) compare(from Seat, m Digest) *keptDigest {
 	own := n.keptDigest(m.Kind, m.Instance)
 	if own == nil || !n.identity.voters.Has(from) {
 		return nil
@@ -316,11 +316,11 @@ func (n *Node) endDoubtIfAlone() {
 }
 
 // agreedDigests are the newest digests of each kind on which a majority agrees with this node.
-func (n *Node) agreedDigests() (out []Mark) {
+func (n *Node) agreedDigests() (out []Digest) {
 	for _, kept := range n.digests.kept {
 		for k, count := len(kept)-1, 0; k >= 0 && count < sentDigests; k-- {
 			if n.electorate().Met(kept[k].agree) {
-				out, count = append(out, kept[k].Mark), count+1
+				out, count = append(out, kept[k].Digest), count+1
 			}
 		}
 	}
@@ -328,7 +328,7 @@ func (n *Node) agreedDigests() (out []Mark) {
 }
 
 // onAgreedDigests is how a node without a vote is judged: by digests that a majority has.
-func (n *Node) onAgreedDigests(digests []Mark) {
+func (n *Node) onAgreedDigests(digests []Digest) {
 	for _, m := range digests {
 		switch own := n.keptDigest(m.Kind, m.Instance); {
 		case own == nil || m.Instance <= n.digests.verified[m.Kind.index()]:
@@ -344,13 +344,13 @@ func (n *Node) onAgreedDigests(digests []Mark) {
 
 // digestAgrees reports whether another node's digests show the contents that a majority has, and
 // none of them differs from this node's.
-func (n *Node) digestAgrees(digests []Mark) (agrees bool) {
+func (n *Node) digestAgrees(digests []Digest) (agrees bool) {
 	for _, m := range digests {
 		if own := n.keptDigest(m.Kind, m.Instance); own != nil {
 			if own.Sum != m.Sum {
 				return false
 			}
-			agrees = agrees || m.Kind == MarkContent && n.electorate().Met(own.agree)
+			agrees = agrees || m.Kind == DigestContent && n.electorate().Met(own.agree)
 		}
 	}
 	return agrees

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func mark(kind MarkKind, i Instance, sum byte) Mark {
-	return Mark{Kind: kind, Instance: i, Sum: [16]byte{sum}}
+func mark(kind DigestKind, i Instance, sum byte) Digest {
+	return Digest{Kind: kind, Instance: i, Sum: [16]byte{sum}}
 }
 
 // soloAt is n0 of three with everything through instance 99 applied.
@@ -26,73 +26,73 @@ func (s *solo) leads() *solo {
 	s.hear(1, &HeartbeatReply{B: b, Round: 1, Granted: true, Promised: b, Last: 100, Commit: 99})
 	s.step(Applied{Through: 100})
 	require.Positive(s.t, s.n.LeaseEnd())
-	require.Positive(s.t, s.n.Room())
+	require.Positive(s.t, s.n.FreeSlots())
 	return s
 }
 
 // replies lets a follower of this master report digests.
-func (s *solo) replies(from Seat, marks ...Mark) *Effects {
+func (s *solo) replies(from Seat, marks ...Digest) *Effects {
 	b := s.n.Ballot()
-	return s.hear(from, &HeartbeatReply{B: b, Round: s.n.lease.round, Granted: true, Promised: b, Last: 100, Commit: 100, Marks: marks})
+	return s.hear(from, &HeartbeatReply{B: b, Round: s.n.lease.round, Granted: true, Promised: b, Last: 100, Commit: 100, Digests: marks})
 }
 
 // beats lets n1, master of b1, report digests of its own.
-func (s *solo) beats(reports ...MarkReport) *Effects {
-	return s.hear(1, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 90, Commit: 99, Last: 99, Marks: reports})
+func (s *solo) beats(reports ...DigestReport) *Effects {
+	return s.hear(1, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 90, Commit: 99, Last: 99, Digests: reports})
 }
 
 func TestDigests_AMajorityThatAgreesIsWell(t *testing.T) {
 	s := soloAt(t).leads()
-	s.step(Marks{[]Mark{mark(MarkChain, 64, 1), mark(MarkContent, 70, 2)}})
-	s.replies(1, mark(MarkChain, 64, 1), mark(MarkContent, 70, 2))
-	s.replies(1, mark(MarkChain, 64, 1), mark(MarkContent, 70, 2), mark(MarkContent, 80, 5))
+	s.step(Digests{[]Digest{mark(DigestChain, 64, 1), mark(DigestContent, 70, 2)}})
+	s.replies(1, mark(DigestChain, 64, 1), mark(DigestContent, 70, 2))
+	s.replies(1, mark(DigestChain, 64, 1), mark(DigestContent, 70, 2), mark(DigestContent, 80, 5))
 	chains, contents := s.n.Compared()
 	require.Equal(t, [2]uint64{1, 1}, [2]uint64{chains, contents}, "what was compared is not counted again")
 	require.Equal(t, VerdictNone, s.n.Verdict())
 	s.wait(testLease / 5)
-	require.Equal(t, []MarkReport{{mark(MarkChain, 64, 1), 0b011}, {mark(MarkContent, 70, 2), 0b011}}, sent[*Heartbeat](s.eff.Send).Marks)
+	require.Equal(t, []DigestReport{{mark(DigestChain, 64, 1), 0b011}, {mark(DigestContent, 70, 2), 0b011}}, sent[*Heartbeat](s.eff.Send).Digests)
 }
 
 func TestDigests_ADivergedFollowerHearsItAndIsTold(t *testing.T) {
 	// As the master sees it: one differs, the other settles who is right.
 	s := soloAt(t).leads()
-	s.step(Marks{[]Mark{mark(MarkChain, 64, 1)}})
-	s.replies(1, mark(MarkChain, 64, 1))
-	s.replies(2, mark(MarkChain, 64, 9))
+	s.step(Digests{[]Digest{mark(DigestChain, 64, 1)}})
+	s.replies(1, mark(DigestChain, 64, 1))
+	s.replies(2, mark(DigestChain, 64, 9))
 	require.Equal(t, VerdictNone, s.n.Verdict())
 	told := sent[*Heartbeat](s.eff.Send)
 	require.NotNil(t, told, "it hears at once")
-	require.Equal(t, []MarkReport{{mark(MarkChain, 64, 1), 0b011}}, told.Marks)
-	s.replies(2, mark(MarkChain, 64, 9))
+	require.Equal(t, []DigestReport{{mark(DigestChain, 64, 1), 0b011}}, told.Digests)
+	s.replies(2, mark(DigestChain, 64, 9))
 	require.Nil(t, sent[*Heartbeat](s.eff.Send), "and once")
 	for k := range 3 { // and still when newer digests have come
-		s.step(Marks{[]Mark{mark(MarkChain, Instance(70+k), 3)}})
+		s.step(Digests{[]Digest{mark(DigestChain, Instance(70+k), 3)}})
 	}
 	s.wait(testLease / 5)
-	require.Contains(t, sent[*Heartbeat](s.eff.Send).Marks, MarkReport{mark(MarkChain, 64, 1), 0b011})
+	require.Contains(t, sent[*Heartbeat](s.eff.Send).Digests, DigestReport{mark(DigestChain, 64, 1), 0b011})
 
 	// As the odd one sees it.
 	s = soloAt(t)
-	s.step(Marks{[]Mark{mark(MarkChain, 64, 9)}})
-	s.beats(MarkReport{mark(MarkChain, 64, 1), 0b110})
+	s.step(Digests{[]Digest{mark(DigestChain, 64, 9)}})
+	s.beats(DigestReport{mark(DigestChain, 64, 1), 0b110})
 	require.Equal(t, VerdictDiverged, s.n.Verdict())
 	require.Contains(t, s.n.Divergence(), "apply chain at 64: this node has 09000000, a majority has 01000000")
-	s.step(Marks{[]Mark{mark(MarkContent, 65, 9)}})
-	s.beats(MarkReport{mark(MarkContent, 65, 1), 0b010})
+	s.step(Digests{[]Digest{mark(DigestContent, 65, 9)}})
+	s.beats(DigestReport{mark(DigestContent, 65, 1), 0b010})
 	require.Equal(t, VerdictDiverged, s.n.Verdict(), "a doubt on top changes nothing")
 }
 
 func TestDigests_ADivergedNodeVotesButNeverCampaigns(t *testing.T) {
 	s := soloAt(t)
-	s.step(Marks{[]Mark{mark(MarkChain, 64, 9)}})
-	s.beats(MarkReport{mark(MarkChain, 64, 1), 0b110})
+	s.step(Digests{[]Digest{mark(DigestChain, 64, 9)}})
+	s.beats(DigestReport{mark(DigestChain, 64, 1), 0b110})
 	reply := sent[*HeartbeatReply](append(s.eff.Send, s.eff.SendAfterSync...))
 	require.True(t, reply.Granted)
 	s.hear(1, &Accept{B: b1, First: 90, Commit: 99, From: 100, Values: []Value{val("x")}})
 	require.NotNil(t, sent[*Accepted](s.eff.SendAfterSync), "its log is right")
 	for range 20 {
 		s.wait(testLease)
-		require.Nil(t, sent[*Ask](s.eff.Send))
+		require.Nil(t, sent[*PreVote](s.eff.Send))
 	}
 	s.hear(2, &Prepare{B: b2, From: 100})
 	require.NotNil(t, sent[*Promise](s.eff.SendAfterSync))
@@ -100,18 +100,18 @@ func TestDigests_ADivergedNodeVotesButNeverCampaigns(t *testing.T) {
 	require.Equal(t, VerdictNone, s.n.Verdict(), "the host is at it")
 	require.NotEmpty(t, s.eff.Install)
 	s.wait(20 * testLease)
-	require.Nil(t, sent[*Ask](s.eff.Send), "not before it has a state again")
+	require.Nil(t, sent[*PreVote](s.eff.Send), "not before it has a state again")
 	s.step(Installed{Through: 100})
-	require.NotNil(t, sent[*Ask](s.eff.Send), "then at once, with nobody leading")
+	require.NotNil(t, sent[*PreVote](s.eff.Send), "then at once, with nobody leading")
 }
 
 func TestDigests_ADivergedMasterStepsDownAtOnce(t *testing.T) {
 	s := soloAt(t).leads()
-	s.step(Marks{[]Mark{mark(MarkContent, 64, 9)}})
-	s.replies(1, mark(MarkContent, 64, 1))
+	s.step(Digests{[]Digest{mark(DigestContent, 64, 9)}})
+	s.replies(1, mark(DigestContent, 64, 1))
 	require.Equal(t, VerdictUnverified, s.n.Verdict(), "one against one: nobody knows")
 	require.Zero(t, s.n.LeaseEnd())
-	s.replies(2, mark(MarkContent, 64, 1))
+	s.replies(2, mark(DigestContent, 64, 1))
 	require.Equal(t, VerdictDiverged, s.n.Verdict())
 	require.Equal(t, RoleFollower, s.n.Role())
 	require.Zero(t, s.n.LeaseEnd())
@@ -120,53 +120,53 @@ func TestDigests_ADivergedMasterStepsDownAtOnce(t *testing.T) {
 
 func TestDigests_ARebuiltPeerIsJudgedByWhatItHasNow(t *testing.T) {
 	s := soloAt(t).leads()
-	s.step(Marks{[]Mark{mark(MarkChain, 64, 1)}})
-	s.replies(1, mark(MarkChain, 64, 2))
-	s.replies(1, mark(MarkChain, 64, 1))
-	own := s.n.keptDigest(MarkChain, 64)
+	s.step(Digests{[]Digest{mark(DigestChain, 64, 1)}})
+	s.replies(1, mark(DigestChain, 64, 2))
+	s.replies(1, mark(DigestChain, 64, 1))
+	own := s.n.keptDigest(DigestChain, 64)
 	require.Equal(t, SeatSet(0b011), own.agree)
 	require.Empty(t, own.differ)
 	require.Equal(t, VerdictNone, s.n.Verdict())
-	s.replies(1, mark(MarkChain, 64, 3))
-	s.replies(1, mark(MarkChain, 64, 2))
+	s.replies(1, mark(DigestChain, 64, 3))
+	s.replies(1, mark(DigestChain, 64, 2))
 	require.Equal(t, SeatSet(0b001), own.agree)
 	require.Equal(t, []seatSum{{1, [16]byte{2}}}, own.differ)
 }
 
 func TestDigests_WithoutAMajorityNobodyServes(t *testing.T) {
 	s := soloAt(t).leads()
-	s.step(Marks{[]Mark{mark(MarkChain, 60, 7), mark(MarkChain, 64, 1)}})
-	s.replies(1, mark(MarkChain, 64, 2))
-	s.replies(2, mark(MarkChain, 64, 3))
+	s.step(Digests{[]Digest{mark(DigestChain, 60, 7), mark(DigestChain, 64, 1)}})
+	s.replies(1, mark(DigestChain, 64, 2))
+	s.replies(2, mark(DigestChain, 64, 3))
 	require.Equal(t, VerdictUnverified, s.n.Verdict())
 	require.Equal(t, RoleMaster, s.n.Role(), "it goes on comparing")
 	require.Zero(t, s.n.LeaseEnd())
-	require.Zero(t, s.n.Room())
-	s.step(Propose{Ticket: 3, Value: val("x")})
+	require.Zero(t, s.n.FreeSlots())
+	s.step(Propose{RequestID: 3, Value: val("x")})
 	require.Equal(t, []Failure{{3, NotMaster}}, s.eff.Failed)
 
 	// The next digest on which a majority agrees ends it; an older one doesn't.
-	s.replies(1, mark(MarkChain, 60, 7))
+	s.replies(1, mark(DigestChain, 60, 7))
 	require.Equal(t, VerdictUnverified, s.n.Verdict())
-	s.step(Marks{[]Mark{mark(MarkContent, 65, 1), mark(MarkChain, 70, 4)}})
-	s.replies(1, mark(MarkContent, 65, 1))
+	s.step(Digests{[]Digest{mark(DigestContent, 65, 1), mark(DigestChain, 70, 4)}})
+	s.replies(1, mark(DigestContent, 65, 1))
 	require.Equal(t, VerdictUnverified, s.n.Verdict(), "equal contents don't make the results equal")
-	s.replies(1, mark(MarkChain, 70, 4))
+	s.replies(1, mark(DigestChain, 70, 4))
 	require.Equal(t, VerdictNone, s.n.Verdict())
-	require.Positive(t, s.n.Room())
-	s.replies(2, mark(MarkChain, 64, 2))
+	require.Positive(t, s.n.FreeSlots())
+	s.replies(2, mark(DigestChain, 64, 2))
 	require.Equal(t, VerdictNone, s.n.Verdict(), "what lies below a verified mark is history")
 }
 
 func TestDigests_AFollowerInDoubtServesNothingWhenItLeads(t *testing.T) {
 	s := soloAt(t)
-	s.step(Marks{[]Mark{mark(MarkChain, 64, 1)}})
-	s.beats(MarkReport{mark(MarkChain, 64, 2), 0b010})
+	s.step(Digests{[]Digest{mark(DigestChain, 64, 1)}})
+	s.beats(DigestReport{mark(DigestChain, 64, 2), 0b010})
 	require.Equal(t, VerdictUnverified, s.n.Verdict())
-	s.beats(MarkReport{mark(MarkChain, 64, 1), 0b110})
+	s.beats(DigestReport{mark(DigestChain, 64, 1), 0b110})
 	require.Equal(t, VerdictNone, s.n.Verdict(), "its master was the odd one and has been rebuilt")
-	s.step(Marks{[]Mark{mark(MarkChain, 70, 1)}})
-	s.beats(MarkReport{mark(MarkChain, 70, 2), 0b010})
+	s.step(Digests{[]Digest{mark(DigestChain, 70, 1)}})
+	s.beats(DigestReport{mark(DigestChain, 70, 2), 0b010})
 	s.step(Installed{Through: 105})
 	require.Equal(t, VerdictNone, s.n.Verdict(), "the state in doubt is gone")
 	require.Empty(t, s.n.newestDigests())
@@ -175,8 +175,8 @@ func TestDigests_AFollowerInDoubtServesNothingWhenItLeads(t *testing.T) {
 // Without updates there would be no further digest, and no way out of the doubt.
 func TestDigests_AMasterInDoubtAsksForTheNextDigest(t *testing.T) {
 	s := soloAt(t).leads()
-	s.step(Marks{[]Mark{mark(MarkChain, 64, 1)}})
-	s.replies(1, mark(MarkChain, 64, 2))
+	s.step(Digests{[]Digest{mark(DigestChain, 64, 1)}})
+	s.replies(1, mark(DigestChain, 64, 2))
 	require.Nil(t, sent[*Accept](s.eff.Send), "most doubts end with the next answer")
 	b := s.n.Ballot()
 	proposed := 0
@@ -202,30 +202,30 @@ func TestDigests_ADifferenceThatIsNewsIsJudgedByAllThatIsKnown(t *testing.T) {
 	// n1 leads, n2 agrees with it as far as n1 knows; then n1's word on n2 is what
 	// convicts n0, though n2 never spoke to it.
 	s := soloAt(t)
-	s.step(Marks{[]Mark{mark(MarkChain, 64, 9), mark(MarkChain, 70, 9)}})
-	s.beats(MarkReport{mark(MarkChain, 64, 1), 0b010})
+	s.step(Digests{[]Digest{mark(DigestChain, 64, 9), mark(DigestChain, 70, 9)}})
+	s.beats(DigestReport{mark(DigestChain, 64, 1), 0b010})
 	require.Equal(t, VerdictUnverified, s.n.Verdict())
-	s.beats(MarkReport{mark(MarkChain, 64, 1), 0b110})
+	s.beats(DigestReport{mark(DigestChain, 64, 1), 0b110})
 	require.Equal(t, VerdictDiverged, s.n.Verdict())
 }
 
 func TestDigests_KeepsSixteenOfEachAndIgnoresRepeats(t *testing.T) {
 	s := soloAt(t)
 	for i := Instance(1); i <= 40; i++ {
-		s.step(Marks{[]Mark{mark(MarkChain, i, 1), mark(MarkChain, i, 2)}})
+		s.step(Digests{[]Digest{mark(DigestChain, i, 1), mark(DigestChain, i, 2)}})
 	}
 	require.Len(t, s.n.digests.kept[0], keptDigests)
-	require.Nil(t, s.n.keptDigest(MarkChain, 24))
-	require.Equal(t, byte(1), s.n.keptDigest(MarkChain, 25).Sum[0])
+	require.Nil(t, s.n.keptDigest(DigestChain, 24))
+	require.Equal(t, byte(1), s.n.keptDigest(DigestChain, 25).Sum[0])
 	require.Nil(t, s.n.keptDigest(77, 25), "a kind that nobody knows")
 	require.Len(t, s.n.newestDigests(), sentDigests)
 }
 
 func TestDigests_StateIsCopiedAndCoded(t *testing.T) {
 	s := soloAt(t).leads()
-	s.step(Marks{[]Mark{mark(MarkChain, 64, 1)}})
+	s.step(Digests{[]Digest{mark(DigestChain, 64, 1)}})
 	before := s.n.Clone()
-	s.replies(1, mark(MarkChain, 64, 2))
+	s.replies(1, mark(DigestChain, 64, 2))
 	require.Equal(t, VerdictNone, before.Verdict())
 	require.Empty(t, before.digests.kept[0][0].differ)
 	copied := before.Clone()
@@ -238,16 +238,16 @@ func TestDigests_StateIsCopiedAndCoded(t *testing.T) {
 // the odd ones have another sum of theirs from an instance on.
 func (c *cluster) astray(from Instance, odd map[int]byte) {
 	for k, h := range c.hosts {
-		h.marks = func(i Instance) []Mark {
+		h.marks = func(i Instance) []Digest {
 			sum := byte(i)
 			if i >= from {
 				sum += odd[k]
 			}
 			if h.values[i].Kind() == KindCheckpoint {
-				return []Mark{mark(MarkChain, i, sum), mark(MarkContent, i, sum)}
+				return []Digest{mark(DigestChain, i, sum), mark(DigestContent, i, sum)}
 			}
 			if i%4 == 0 {
-				return []Mark{mark(MarkChain, i, sum)}
+				return []Digest{mark(DigestChain, i, sum)}
 			}
 			return nil
 		}
@@ -267,7 +267,7 @@ func TestDivergence_EachOfThreeInTurnIsFoundAndOnlyIt(t *testing.T) {
 		c.astray(8, map[int]byte{odd: 100})
 		c.elect()
 		for range 8 {
-			c.until("room", 20*time.Second, func() bool { return c.master() != nil && c.master().node.Room() > 0 })
+			c.until("room", 20*time.Second, func() bool { return c.master() != nil && c.master().node.FreeSlots() > 0 })
 			c.propose(c.master(), "x")
 			c.run(10 * time.Millisecond)
 		}
@@ -305,7 +305,7 @@ func TestDivergence_AMasterThatDoesntHearAllLetsOthersCompare(t *testing.T) {
 		c.run(10 * time.Millisecond)
 	}
 	c.until("nobody knows", 5*time.Second, func() bool { return m.node.Verdict() == VerdictUnverified })
-	c.until("the others serve", 20*time.Second, func() bool { return c.master() != nil && c.master() != m && c.master().node.Room() > 0 })
+	c.until("the others serve", 20*time.Second, func() bool { return c.master() != nil && c.master() != m && c.master().node.FreeSlots() > 0 })
 }
 
 func TestDivergence_TwoNodesStopAndAnOperatorChooses(t *testing.T) {

@@ -8,8 +8,8 @@ type (
 	Deliver struct{ Envelope Envelope }
 	// Propose asks a master to get a value chosen. Check FreeSlots and Fits first.
 	Propose struct {
-		Ticket Ticket
-		Value  Value
+		RequestID RequestID
+		Value     Value
 	}
 	// Tick lets time pass; Effects.Wake says when the next one is due.
 	Tick struct{}
@@ -25,18 +25,18 @@ type (
 	// HandOver tells a master to let another node lead (NoSeat: the one that fits best). An Outcome
 	// with the request id says whether it did.
 	HandOver struct {
-		To     Seat
-		Ticket Ticket
+		To        Seat
+		RequestID RequestID
 	}
 	// Waive takes a datacentre out of the locality rule, or back in, on an
 	// operator's order (locality.go).
 	Waive struct {
 		Datacentre string
 		Waived     bool
-		Ticket     Ticket
+		RequestID  RequestID
 	}
-	// Marks are new digests of the own state machine.
-	Marks struct{ Marks []Mark }
+	// Digests are new digests of the own state machine.
+	Digests struct{ Digests []Digest }
 	// Installing says that the host began to install a snapshot (On), or gave up.
 	Installing struct{ On bool }
 	// Installed says that the state machine durably is what it was after instance
@@ -51,8 +51,8 @@ type (
 	Freeze struct{}
 	// ChangeMembers is an operator's order about members; its Outcome comes in the same Step.
 	ChangeMembers struct {
-		Order  Order
-		Ticket Ticket
+		Order     Order
+		RequestID RequestID
 	}
 	// Meet gives a seat to a node that neither file nor log has named, and that speaks to this one.
 	Meet struct{ Name string }
@@ -67,7 +67,7 @@ func (DropMaster) isInput()       {}
 func (BootstrapWithout) isInput() {}
 func (HandOver) isInput()         {}
 func (Waive) isInput()            {}
-func (Marks) isInput()            {}
+func (Digests) isInput()          {}
 func (Installing) isInput()       {}
 func (Installed) isInput()        {}
 func (Rebuild) isInput()          {}
@@ -115,7 +115,7 @@ type Effects struct {
 	PeersChanged bool
 
 	// Wake is when the next Tick is due at the latest.
-	Wake Instant
+	Wake Time
 
 	// Trace are the spec actions that this Step took, in order.
 	Trace []Event
@@ -123,15 +123,15 @@ type Effects struct {
 
 // Failure says that a request's value won't be answered by apply.
 type Failure struct {
-	Ticket Ticket
-	Reason FailureReason
+	RequestID RequestID
+	Reason    FailureReason
 }
 
 // Outcome answers an operator's request. Programs go by Reason; Text is for people, and may change.
 type Outcome struct {
-	Ticket Ticket
-	Reason Reason
-	Text   string // "" if it is done
+	RequestID RequestID
+	Reason    Reason
+	Text      string // "" if it is done
 }
 
 // Reason says why an operator's request is not done.
@@ -181,9 +181,9 @@ const (
 // instance: if the entry chosen there is of that ballot, it is this request's. Equal bytes
 // prove nothing, for two clients may ask for the same.
 type Proposed struct {
-	Ticket   Ticket
-	Ballot   Ballot
-	Instance Instance
+	RequestID RequestID
+	Ballot    Ballot
+	Instance  Instance
 }
 
 // Feed asks the host to send the chosen entries From..Through to a seat (fewer

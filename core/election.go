@@ -9,16 +9,16 @@ import (
 // effect, so that a slow or half connected node disturbs no master. Phase 1 follows. campaignDueAt
 // says when a follower begins one.
 type election struct {
-	campaignAt   Instant // the election timeout; each heartbeat puts it off
-	abstainUntil Instant // a master that stepped down doesn't campaign before this
+	campaignAt   Time // the election timeout; each heartbeat puts it off
+	abstainUntil Time // a master that stepped down doesn't campaign before this
 
 	from                 Instance // the first instance that the campaign is for
 	preVoteBallot        Ballot   // the ballot that the pre-vote asks about
 	granted              SeatSet  // voters that granted the pre-vote or, to a candidate, promised
 	promises             []receivedPromise
-	retryAt              Instant       // when the PreVote or Prepare is sent again
+	retryAt              Time          // when the PreVote or Prepare is sent again
 	retryBackoff         time.Duration // longest wait before a retry after RefusedGrant; doubles
-	deadline             Instant       // when this campaign is abandoned
+	deadline             Time          // when this campaign is abandoned
 	failedElections      int           // elections and terms that timed out since something was chosen
 	retryInterval        time.Duration
 	highestRound         uint64 // highest round heard of
@@ -70,7 +70,7 @@ func (e *election) bestEntries(commit Instance) []Entry {
 
 // campaignAfter resets the election timeout to d after from; later if a preferred node should go
 // first.
-func (n *Node) campaignAfter(from Instant, d time.Duration) {
+func (n *Node) campaignAfter(from Time, d time.Duration) {
 	n.election.campaignAt = from.Add(d + n.delayForPreferred())
 }
 
@@ -84,7 +84,7 @@ func (n *Node) nextBallot() Ballot {
 	return ballotAbove(max(n.acceptor.promised.Round, n.election.highestRound, n.lease.released.Round), n.identity.member)
 }
 
-func (n *Node) followerWake() Instant {
+func (n *Node) followerWake() Time {
 	switch {
 	case n.votesWithoutCampaigning():
 		return min(n.election.campaignAt, n.releaseWake())
@@ -96,7 +96,7 @@ func (n *Node) followerWake() Instant {
 
 // campaignDueAt is when a follower that is ready to lead campaigns: its election timeout has passed,
 // it honours no other node's lease, and it abstains no longer.
-func (n *Node) campaignDueAt() Instant {
+func (n *Node) campaignDueAt() Time {
 	due := max(n.election.campaignAt, n.lease.freeAt(n.identity.member))
 	if !n.onlyElectable() {
 		due = max(due, n.election.abstainUntil)
@@ -104,9 +104,9 @@ func (n *Node) campaignDueAt() Instant {
 	return due
 }
 
-// MissedAt is when this node would campaign if it gave up the snapshot that it
+// CampaignsAt is when this node would campaign if it gave up the snapshot that it
 // installs; Never: it may not lead.
-func (n *Node) MissedAt() Instant {
+func (n *Node) CampaignsAt() Time {
 	if n.proposer.role != RoleFollower || !n.eligibleToLead() {
 		return Never
 	}
@@ -149,10 +149,10 @@ func (n *Node) startPreVote() {
 
 func (n *Node) sendPreVote() {
 	n.election.retryAt = n.now.Add(n.election.retryInterval)
-	n.broadcast(&Ask{B: n.election.preVoteBallot, From: n.election.from})
+	n.broadcast(&PreVote{B: n.election.preVoteBallot, From: n.election.from})
 }
 
-func (n *Node) onPreVoteGranted(from Seat, m *AskYes) {
+func (n *Node) onPreVoteGranted(from Seat, m *PreVoteGranted) {
 	if n.proposer.role != RoleAsking || m.B != n.election.preVoteBallot {
 		return
 	}

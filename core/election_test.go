@@ -20,10 +20,10 @@ func TestCandidate_FiveVotersNeedTwoOthers(t *testing.T) {
 	require.NoError(t, err)
 	s := &solo{t: t, n: n, now: 1000, g: g}
 	s.wait(testLease)
-	b := sent[*Ask](s.eff.Send).B
+	b := sent[*PreVote](s.eff.Send).B
 	for _, from := range []Seat{3, 3, 4} {
 		require.Equal(t, RoleAsking, n.Role())
-		s.hear(from, &AskYes{B: b})
+		s.hear(from, &PreVoteGranted{B: b})
 	}
 	s.synced()
 	for _, from := range []Seat{1, 1, 2} {
@@ -38,16 +38,16 @@ func TestCandidate_FiveVotersNeedTwoOthers(t *testing.T) {
 func TestPreVote_AGrantOfAnEarlierOneDoesNotCount(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.wait(testLease)
-	old := sent[*Ask](s.eff.Send).B
+	old := sent[*PreVote](s.eff.Send).B
 	s.hear(2, &Nack{B: old, Reason: RefusedPromised, Promised: b2})
 	s.hear(1, &Nack{B: old, Reason: RefusedPromised, Promised: Ballot{1, 2}})
 	for from := s.now; s.n.election.preVoteBallot == old || s.n.Role() != RoleAsking; s.wait(testLease / 10) {
 		require.Less(t, s.now.Sub(from), 9*testLease, "it asks about a higher ballot")
 	}
-	s.hear(1, &AskYes{B: old})
+	s.hear(1, &PreVoteGranted{B: old})
 	require.Equal(t, RoleAsking, s.n.Role())
 	require.True(t, s.n.Promised().IsZero())
-	s.hear(1, &AskYes{B: s.n.election.preVoteBallot})
+	s.hear(1, &PreVoteGranted{B: s.n.election.preVoteBallot})
 	require.Equal(t, RoleCandidate, s.n.Role())
 	require.Equal(t, Ballot{b2.Round + 1, 1}, s.n.Promised(), "above all that it heard of")
 }
@@ -58,14 +58,14 @@ func TestElection_AsksAndPreparesAgainAndGivesUp(t *testing.T) {
 		s := newSolo(t, Restored{})
 		s.wait(testLease)
 		if role == RoleCandidate {
-			s.hear(1, &AskYes{B: sent[*Ask](s.eff.Send).B})
+			s.hear(1, &PreVoteGranted{B: sent[*PreVote](s.eff.Send).B})
 		}
 		s.synced()
 		again, from := 0, s.now
 		for s.n.Role() == role {
 			require.Less(t, s.now.Sub(from), testLease, "it doesn't wait for ever")
 			s.wait(testLease / 10)
-			if sent[*Ask](s.eff.Send) != nil || sent[*Prepare](s.eff.SendAfterSync) != nil {
+			if sent[*PreVote](s.eff.Send) != nil || sent[*Prepare](s.eff.SendAfterSync) != nil {
 				again++
 			}
 		}
@@ -84,7 +84,7 @@ func TestWake_IsNeverLaterThanWhatIsDue(t *testing.T) {
 		s.now = max(s.now, s.n.nextWake()-1000)
 		s.step(Tick{})
 		require.Greater(t, s.eff.Wake, s.now)
-		if sent[*Ask](s.eff.Send) != nil {
+		if sent[*PreVote](s.eff.Send) != nil {
 			asked++
 		}
 	}

@@ -87,7 +87,7 @@ func (n *Node) forgetMembers() {
 		case p.voter == nil:
 		case n.members.Epoch != 0:
 			p.fetchedFrom, p.incarnation = Incarnation{}, Incarnation{}
-		case n.NameOf(Seat(k)) != n.members.Change.Out:
+		case n.NameOf(Seat(k)) != n.members.Change.Removed:
 			p.fetchedFrom = Incarnation{}
 		}
 	}
@@ -218,7 +218,7 @@ func (c *coder) applicant(a *applicant) {
 	c.bool(&a.Damaged)
 	c.bool(&a.MayLead)
 	c.string(&a.Address)
-	list(c, &a.Marks, func(m *Mark) { c.instance(&m.Instance); word(c, &m.Kind); c.bytes(m.Sum[:]) })
+	list(c, &a.Digests, func(m *Digest) { c.instance(&m.Instance); word(c, &m.Kind); c.bytes(m.Sum[:]) })
 }
 
 func (n *Node) codeDamage(c *coder) {
@@ -251,7 +251,7 @@ func (n *Node) codeIdentity(c *coder) {
 
 func (n *Node) codeLocality(c *coder) {
 	var setting Value
-	if c.encode && n.locality.setting.At != 0 {
+	if c.encode && n.locality.setting.Instance != 0 {
 		setting = EncodeSetting(nil, n.locality.setting)
 	}
 	c.value(&setting)
@@ -286,7 +286,7 @@ func (n *Node) codeProposer(c *coder) {
 	c.instance(&n.proposer.barrier)
 	list(c, &n.proposer.inFlight, func(p *proposal) { word(c, &p.votes); word(c, &p.requestID) })
 	list(c, &n.proposer.backlog, c.entry)
-	list(c, &n.proposer.carried, func(p *Proposed) { word(c, &p.Ticket); c.ballot(&p.Ballot); c.instance(&p.Instance) })
+	list(c, &n.proposer.carried, func(p *Proposed) { word(c, &p.RequestID); c.ballot(&p.Ballot); c.instance(&p.Instance) })
 	c.ballot(&n.proposer.bump.higherPromise)
 	list(c, &n.proposer.progress, func(h *progress) { c.instance(&h.match); c.bool(&h.ready); c.bool(&h.lags); c.string(&h.address) })
 	c.bool(&n.proposer.handOver.active)
@@ -323,7 +323,7 @@ func (n *Node) codeLog(c *coder) {
 
 func (n *Node) codeTimers(c *coder) {
 	word(c, &n.rng.state)
-	for _, t := range []*Instant{&n.now, &n.identity.probeAt, &n.proposer.noticeAt, &n.proposer.carriedUntil, &n.proposer.bump.dueAt,
+	for _, t := range []*Time{&n.now, &n.identity.probeAt, &n.proposer.noticeAt, &n.proposer.carriedUntil, &n.proposer.bump.dueAt,
 		&n.learner.fetchDeadline, &n.election.campaignAt, &n.election.abstainUntil, &n.election.retryAt, &n.election.deadline,
 		&n.election.readiness.readySince, &n.election.lagBackoff.until, &n.learner.lag.since,
 		&n.proposer.handOver.deadline, &n.proposer.handOver.heartbeatAt, &n.proposer.handOver.notBefore, &n.release.resendAt, &n.release.until,

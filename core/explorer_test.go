@@ -40,7 +40,7 @@ func TestState_WhatIsReadBackBehavesTheSame(t *testing.T) {
 	c.run(100 * time.Millisecond)
 	c.cut = func(_, _ Seat, m Message) bool { return m.Kind() == KindPrepare } // so that hand-over notices are repeated
 	c.propose(old, "a")
-	c.step(old, HandOver{To: NoSeat, Ticket: 9})
+	c.step(old, HandOver{To: NoSeat, RequestID: 9})
 	for range 60 {
 		c.run(2 * time.Millisecond)
 		for _, h := range c.hosts {
@@ -88,7 +88,7 @@ func TestForget_IsNeverMissed(t *testing.T) {
 		for _, h := range c.hosts {
 			whole, less := h.node.Clone(), h.node.Clone()
 			by := less.Forget(false)
-			same := func(now Instant, a, b Input) {
+			same := func(now Time, a, b Input) {
 				x, y := whole.Step(now, a), less.Step(now, b)
 				require.Equal(t, x.Send, y.Send)
 				require.Equal(t, x.SendAfterSync, y.SendAfterSync)
@@ -101,8 +101,8 @@ func TestForget_IsNeverMissed(t *testing.T) {
 			}
 			b := Ballot{Round: whole.acceptor.promised.Round + 1, Member: h.node.identity.member%3 + 1}
 			from := Seat(b.Member - 1)
-			same(c.now, Deliver{Envelope: c.hosts[from].node.envelope(h.cfg.Self, &Ask{B: b, From: whole.learner.commit + 1})},
-				Deliver{Envelope: c.hosts[from].node.envelope(h.cfg.Self, &Ask{B: b, From: whole.learner.commit + 1})})
+			same(c.now, Deliver{Envelope: c.hosts[from].node.envelope(h.cfg.Self, &PreVote{B: b, From: whole.learner.commit + 1})},
+				Deliver{Envelope: c.hosts[from].node.envelope(h.cfg.Self, &PreVote{B: b, From: whole.learner.commit + 1})})
 			for n := range 30 {
 				now := c.now.Add(time.Duration(n*n) * 20 * time.Millisecond)
 				same(now, Tick{}, Tick{})

@@ -22,16 +22,16 @@ func narrow(t *testing.T, r Restored) *solo {
 func TestMaster_ProposesNoMoreWithAnUndecidedValueThanAPromiseCanTell(t *testing.T) {
 	s := narrow(t, Restored{}).reign()
 	require.True(t, s.n.Fits(40_000), "beside nothing")
-	s.step(Propose{Ticket: 1, Value: long(40_000)})
+	s.step(Propose{RequestID: 1, Value: long(40_000)})
 	require.Empty(t, s.eff.Failed)
-	require.Positive(t, s.n.Room())
+	require.Positive(t, s.n.FreeSlots())
 	require.False(t, s.n.Fits(100), "a new master would have to propose both within a lease period")
-	s.step(Propose{Ticket: 2, Value: long(100)})
+	s.step(Propose{RequestID: 2, Value: long(100)})
 	require.Equal(t, []Failure{{2, NotMaster}}, s.eff.Failed)
 
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 2, Commit: 1})
-	s.step(Propose{Ticket: 3, Value: long(700)})
+	s.step(Propose{RequestID: 3, Value: long(700)})
 	require.True(t, s.n.Fits(300))
 	require.False(t, s.n.Fits(301))
 }

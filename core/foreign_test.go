@@ -35,7 +35,7 @@ func TestDeliver_MessagesForNobodyHereAreRefused(t *testing.T) {
 		func(e *Envelope) { e.From = 0 },
 		func(e *Envelope) { e.Msg = nil },
 	} {
-		env := s.from(1, &Ask{B: b1, From: 1})
+		env := s.from(1, &PreVote{B: b1, From: 1})
 		spoil(&env)
 		s.unmoved("wrong seat", env)
 	}
@@ -66,8 +66,8 @@ func TestPromise_WithDamageOrHolesDoesNotElect(t *testing.T) {
 	} {
 		s := newSolo(t, Restored{})
 		s.wait(time.Minute)
-		ask := sent[*Ask](s.eff.Send)
-		s.hear(1, &AskYes{B: ask.B})
+		ask := sent[*PreVote](s.eff.Send)
+		s.hear(1, &PreVoteGranted{B: ask.B})
 		s.synced()
 		m.B, m.From = ask.B, ask.From
 		s.unmoved("promise with damage or holes", s.from(1, &m))

@@ -8,7 +8,7 @@ import "fmt"
 // is void for all readers and the ballot left for good; only then may a grant of
 // this ballot be dropped anywhere, this node included.
 //
-//	master      admits nothing, pushes ──Release(b), StandNow(b)──> follower
+//	master      admits nothing, pushes ──Release(b), TimeoutNow(b)──> follower
 //	            (its own grant is void)
 //	successor   drops b's grant ──Prepare(b')──> Promise ──barrier──> serves
 //
@@ -19,17 +19,17 @@ import "fmt"
 type handOver struct {
 	active       bool
 	target       Seat // NoSeat: the first voter that is ready
-	requestID    Ticket
-	forPreferred bool    // a preferred node asked for it, not an operator
-	deadline     Instant // when it is abandoned, and the master goes on
-	heartbeatAt  Instant // when the next heartbeat asks how far the voters are
+	requestID    RequestID
+	forPreferred bool // a preferred node asked for it, not an operator
+	deadline     Time // when it is abandoned, and the master goes on
+	heartbeatAt  Time // when the next heartbeat asks how far the voters are
 	// notBefore is when a preferred node may be given another chance.
-	notBefore Instant
+	notBefore Time
 }
 
 // progress is what a master knows of another voter.
 type progress struct {
-	grantedAt Instant  // when the newest round that it granted left; 0: none in this ballot
+	grantedAt Time     // when the newest round that it granted left; 0: none in this ballot
 	match     Instance // the last instance that it holds in this ballot, or knows chosen
 	ready     bool     // it said that it could lead
 	lags      bool     // it said that it learns nothing of what is chosen
@@ -45,10 +45,10 @@ func (n *Node) recordMatch(seat Seat, through Instance) {
 // onHandOver gives mastership to another node, or says why not.
 func (n *Node) onHandOver(in HandOver) {
 	if o := n.cannotHandOver(in.To); o != done {
-		n.answerOperator(in.Ticket, o)
+		n.answerOperator(in.RequestID, o)
 		return
 	}
-	n.beginHandOver(in.To, in.Ticket)
+	n.beginHandOver(in.To, in.RequestID)
 }
 
 // cannotHandOver says why mastership can't go to that seat (NoSeat: to any) now; done if it can.
@@ -102,7 +102,7 @@ func (n *Node) whyNotSuccessor(to Seat) string {
 	}
 }
 
-func (n *Node) beginHandOver(to Seat, id Ticket) {
+func (n *Node) beginHandOver(to Seat, id RequestID) {
 	n.proposer.handOver = handOver{active: true, target: to, requestID: id, deadline: n.now.Add(n.cfg.LeasePeriod / 2), heartbeatAt: n.now}
 }
 
@@ -137,7 +137,7 @@ func (n *Node) endHandOver(reason string) {
 }
 
 // handOverEnded answers the operator. There is none if a preferred node asked for the hand-over.
-func (n *Node) handOverEnded(id Ticket, reason string) {
+func (n *Node) handOverEnded(id RequestID, reason string) {
 	if id != 0 {
 		n.answerOperator(id, refusedFor(reason))
 	}
@@ -186,13 +186,13 @@ type releaseNotice struct {
 	ballot    Ballot // zero: there is no notice
 	commit    Instance
 	successor Seat
-	resendAt  Instant // when it is repeated next
-	until     Instant
+	resendAt  Time // when it is repeated next
+	until     Time
 }
 
 func (n *Node) sendRelease() {
 	n.broadcast(&Release{B: n.release.ballot})
-	n.send(n.release.successor, &StandNow{B: n.release.ballot, Commit: n.release.commit})
+	n.send(n.release.successor, &TimeoutNow{B: n.release.ballot, Commit: n.release.commit})
 	n.release.resendAt = n.now.Add(n.cfg.LeasePeriod / 20)
 }
 
@@ -206,7 +206,7 @@ func (n *Node) tickRelease() {
 	}
 }
 
-func (n *Node) releaseWake() Instant {
+func (n *Node) releaseWake() Time {
 	if n.release.ballot.IsZero() {
 		return Never
 	}
@@ -243,7 +243,7 @@ func (n *Node) onRelease(from Seat, m *Release) {
 // onTimeoutNow is the successor's side. It skips the pre-vote: the master of the ballot that this
 // node follows has just left it, so no master can be disturbed. If this node has promised a higher
 // ballot since, the message is stale.
-func (n *Node) onTimeoutNow(from Seat, m *StandNow) {
+func (n *Node) onTimeoutNow(from Seat, m *TimeoutNow) {
 	n.onRelease(from, &Release{B: m.B}) // also if that one is late or lost
 	if m.B != n.acceptor.promised {
 		n.countRefusal("no successor of that ballot")

@@ -23,9 +23,9 @@ func (c *cluster) change(f func(*Config)) {
 func (c *cluster) handOver(to Seat) *host {
 	c.t.Helper()
 	old := c.master()
-	c.step(old, HandOver{To: to, Ticket: 9})
+	c.step(old, HandOver{To: to, RequestID: 9})
 	c.until("another one serves", old.cfg.LeasePeriod/2, func() bool { return c.master() != nil && c.master() != old })
-	require.Equal(c.t, []Outcome{{Ticket: 9}}, old.ended)
+	require.Equal(c.t, []Outcome{{RequestID: 9}}, old.ended)
 	old.ended = nil
 	return c.master()
 }
@@ -40,10 +40,10 @@ func TestHandOver_TheGapIsThreeSyncsAndNoTimer(t *testing.T) {
 			old := c.elect()
 			c.run(time.Second)
 			c.propose(old, "x")
-			c.step(old, HandOver{To: NoSeat, Ticket: 9})
+			c.step(old, HandOver{To: NoSeat, RequestID: 9})
 			c.until("released", time.Second, func() bool { return old.node.Role() != RoleMaster })
 			from := c.now
-			c.until("a successor admits", time.Second, func() bool { return c.master() != nil && c.master().node.Room() > 0 })
+			c.until("a successor admits", time.Second, func() bool { return c.master() != nil && c.master().node.FreeSlots() > 0 })
 			require.LessOrEqual(t, c.now.Sub(from), 3*c.sync+5*c.latency)
 			require.Empty(t, old.failed, "what was in flight is chosen")
 		})
@@ -71,7 +71,7 @@ func TestHandOver_ASuccessorThatDiesCostsPartOfALease(t *testing.T) {
 	old := c.elect()
 	c.run(100 * time.Millisecond)
 	to := (old.cfg.Self + 1) % 5
-	c.step(old, HandOver{To: to, Ticket: 9})
+	c.step(old, HandOver{To: to, RequestID: 9})
 	c.crash(int(to))
 	from := c.now
 	c.elect()
@@ -84,10 +84,10 @@ func TestHandOver_ALostTimeoutNowIsSaidAgain(t *testing.T) {
 	c.run(100 * time.Millisecond)
 	lost := 0
 	c.cut = func(_, _ Seat, m Message) bool {
-		if m.Kind() == KindStandNow || m.Kind() == KindRelease {
+		if m.Kind() == KindTimeoutNow || m.Kind() == KindRelease {
 			lost++
 		}
-		return lost > 0 && lost <= 3 && (m.Kind() == KindStandNow || m.Kind() == KindRelease)
+		return lost > 0 && lost <= 3 && (m.Kind() == KindTimeoutNow || m.Kind() == KindRelease)
 	}
 	from := c.now
 	c.handOver((old.cfg.Self + 1) % 3)
@@ -108,7 +108,7 @@ func TestHandOver_APrepareThatOvertakesTheReleaseIsSentAgainSoon(t *testing.T) {
 		return []time.Duration{c.latency}
 	}
 	from := c.now
-	c.step(old, HandOver{To: next, Ticket: 9})
+	c.step(old, HandOver{To: next, RequestID: 9})
 	c.crash(int(old.cfg.Self))
 	c.elect()
 	require.Less(t, c.now.Sub(from), 40*time.Millisecond)
@@ -119,7 +119,7 @@ func TestHandOver_ClientsUnderLoadHearOfNoFailure(t *testing.T) {
 	for round := range 20 {
 		m := c.elect()
 		c.run(100 * time.Millisecond)
-		for m.node.Room() > 0 {
+		for m.node.FreeSlots() > 0 {
 			c.propose(m, fmt.Sprint(round))
 		}
 		c.handOver(NoSeat)
@@ -136,7 +136,7 @@ func TestHandOver_ALateReleaseDropsNothingOfTheSuccessors(t *testing.T) {
 	c.run(100 * time.Millisecond)
 	next, third := (old+1)%3, (old+2)%3
 	from := c.now
-	after := func(d time.Duration) Instant { return from.Add(d) }
+	after := func(d time.Duration) Time { return from.Add(d) }
 	c.delays = func(env *Envelope) []time.Duration {
 		if env.Msg.Kind() == KindRelease && env.To == third {
 			return []time.Duration{450 * time.Millisecond}
@@ -217,7 +217,7 @@ func TestForced_OnlyThatNodeCampaigns(t *testing.T) {
 	c := newCluster(t, 3)
 	c.change(func(cfg *Config) { cfg.Masters = 0b100 })
 	require.Equal(t, Seat(2), c.elect().cfg.Self)
-	c.step(c.master(), HandOver{To: NoSeat, Ticket: 9})
+	c.step(c.master(), HandOver{To: NoSeat, RequestID: 9})
 	require.Contains(t, c.hosts[2].ended[0].Text, "does not let n0 be master")
 	c.step(c.hosts[2], DropMaster{})
 	c.elect() // nobody else will: it needn't keep away
@@ -302,9 +302,9 @@ func playHandOvers(t *testing.T, seed uint64) (over int) {
 		case 2, 3:
 			c.cut = func(Seat, Seat, Message) bool { return false }
 		default:
-			if m := c.master(); m != nil && m.node.Room() > 0 {
+			if m := c.master(); m != nil && m.node.FreeSlots() > 0 {
 				c.propose(m, "x")
-				c.step(m, HandOver{To: NoSeat, Ticket: 9})
+				c.step(m, HandOver{To: NoSeat, RequestID: 9})
 			}
 		}
 		c.runUntil(c.now.Add(time.Duration(dice.IntN(1000))*time.Millisecond), func() bool { c.master(); return false })

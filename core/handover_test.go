@@ -25,7 +25,7 @@ func (s *solo) serve() *solo {
 func (s *solo) renew() {
 	for _, seat := range []Seat{1, 2} {
 		s.hear(seat, &HeartbeatReply{B: s.n.Ballot(), Round: s.n.lease.round, Granted: true, Promised: s.n.Ballot(),
-			Last: s.n.Commit(), Commit: s.n.Commit(), Fit: true})
+			Last: s.n.Commit(), Commit: s.n.Commit(), Ready: true})
 	}
 }
 
@@ -37,10 +37,10 @@ func (s *solo) outcome() string {
 func TestHandOver_WaitsForEverythingInFlightThenLetsGoInOneStep(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{LongestLease: testLease}}).serve()
 	b := s.n.Ballot()
-	s.step(Propose{Ticket: 1, Value: val("x")})
-	s.step(HandOver{To: NoSeat, Ticket: 7})
-	require.Zero(t, s.n.Room(), "nothing more is admitted")
-	require.True(t, s.n.Waits(), "who queued may yet be served here")
+	s.step(Propose{RequestID: 1, Value: val("x")})
+	s.step(HandOver{To: NoSeat, RequestID: 7})
+	require.Zero(t, s.n.FreeSlots(), "nothing more is admitted")
+	require.True(t, s.n.AcceptsRequests(), "who queued may yet be served here")
 	require.Nil(t, sent[*Release](s.eff.Send))
 	s.hear(2, &Accepted{B: b, Through: 2, Commit: 1})
 	require.Equal(t, RoleMaster, s.n.Role(), "one vote of three")
@@ -52,14 +52,14 @@ func TestHandOver_WaitsForEverythingInFlightThenLetsGoInOneStep(t *testing.T) {
 	require.Equal(t, &Release{b}, sent[*Release](s.eff.Send))
 	require.Equal(t, Instance(2), sent[*Accept](s.eff.Send).Commit, "the others hear what is chosen")
 	for _, env := range s.eff.Send {
-		if m, ok := env.Msg.(*StandNow); ok {
+		if m, ok := env.Msg.(*TimeoutNow); ok {
 			require.Equal(t, Seat(2), env.To, "n1 does not hold everything")
-			require.Equal(t, &StandNow{b, 2}, m)
+			require.Equal(t, &TimeoutNow{b, 2}, m)
 		}
 	}
 	require.Empty(t, s.eff.Failed, "everything was chosen")
 	require.Equal(t, "", s.outcome())
-	require.False(t, s.n.Waits())
+	require.False(t, s.n.AcceptsRequests())
 }
 
 func TestHandOver_TheBallotIsLeftForGood(t *testing.T) {
@@ -67,18 +67,18 @@ func TestHandOver_TheBallotIsLeftForGood(t *testing.T) {
 	b := s.n.Ballot()
 	s.wait(testLease / 5)
 	round := sent[*Heartbeat](s.eff.Send).Round
-	s.step(HandOver{To: 1, Ticket: 7})
+	s.step(HandOver{To: 1, RequestID: 7})
 	require.Equal(t, "", s.outcome())
 	s.hear(1, &HeartbeatReply{B: b, Round: round, Granted: true, Promised: b})
 	require.Zero(t, s.n.LeaseEnd())
 	require.Nil(t, sent[*Heartbeat](s.wait(testLease/5).Send))
-	s.hear(1, &Ask{B: Ballot{b.Round + 1, 2}, From: 2})
-	require.NotNil(t, sent[*AskYes](s.eff.Send), "the grant to itself is void")
+	s.hear(1, &PreVote{B: Ballot{b.Round + 1, 2}, From: 2})
+	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send), "the grant to itself is void")
 }
 
 func TestHandOver_KeepsAwayForAPeriodThenCampaignsIfNobodyLeads(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
-	s.step(HandOver{To: 1, Ticket: 7})
+	s.step(HandOver{To: 1, RequestID: 7})
 	s.wait(testLease - time.Millisecond)
 	require.Equal(t, RoleFollower, s.n.Role())
 	s.wait(testLease / 7)
@@ -88,9 +88,9 @@ func TestHandOver_KeepsAwayForAPeriodThenCampaignsIfNobodyLeads(t *testing.T) {
 func TestHandOver_IsRepeatedUntilSomebodyCampaigns(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	b := s.n.Ballot()
-	s.step(HandOver{To: 1, Ticket: 7})
+	s.step(HandOver{To: 1, RequestID: 7})
 	s.wait(testLease / 20)
-	require.NotNil(t, sent[*StandNow](s.eff.Send))
+	require.NotNil(t, sent[*TimeoutNow](s.eff.Send))
 	require.Equal(t, &Release{b}, sent[*Release](s.eff.Send))
 	s.hear(1, &Prepare{B: Ballot{b.Round + 1, 2}, From: 2})
 	require.NotNil(t, sent[*Promise](s.eff.SendAfterSync))
@@ -101,8 +101,8 @@ func TestHandOver_IsRepeatedUntilSomebodyCampaigns(t *testing.T) {
 
 func TestHandOver_IsGivenUpAfterHalfAPeriod(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
-	s.step(Propose{Ticket: 1, Value: val("x")})
-	s.step(HandOver{To: 1, Ticket: 7})
+	s.step(Propose{RequestID: 1, Value: val("x")})
+	s.step(HandOver{To: 1, RequestID: 7})
 	for range 9 {
 		s.wait(testLease / 20)
 		s.renewAs(true)
@@ -112,12 +112,12 @@ func TestHandOver_IsGivenUpAfterHalfAPeriod(t *testing.T) {
 	s.wait(testLease / 20)
 	require.Contains(t, s.outcome(), "in time")
 	require.Equal(t, RoleMaster, s.n.Role(), "it had released nothing")
-	require.Positive(t, s.n.Room())
+	require.Positive(t, s.n.FreeSlots())
 }
 
 // renewAs lets n1 answer without the entry in flight.
 func (s *solo) renewAs(fit bool) {
-	s.hear(1, &HeartbeatReply{B: s.n.Ballot(), Round: s.n.lease.round, Granted: true, Promised: s.n.Ballot(), Last: 1, Commit: 1, Fit: fit})
+	s.hear(1, &HeartbeatReply{B: s.n.Ballot(), Round: s.n.lease.round, Granted: true, Promised: s.n.Ballot(), Last: 1, Commit: 1, Ready: fit})
 }
 
 func TestHandOver_RefusedWithTheReason(t *testing.T) {
@@ -147,15 +147,15 @@ func TestHandOver_RefusedWithTheReason(t *testing.T) {
 			"nobody can take over: the configuration does not let n1 be master; the configuration does not let n2 be master"},
 		{"twice", func() *solo {
 			s := master()
-			s.step(Propose{Ticket: 1, Value: val("x")})
-			s.step(HandOver{To: 1, Ticket: 6})
+			s.step(Propose{RequestID: 1, Value: val("x")})
+			s.step(HandOver{To: 1, RequestID: 6})
 			return s
 		}, 2, "a hand-over is under way already"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := c.s()
 			role := s.n.Role()
-			s.step(HandOver{To: c.to, Ticket: 7})
+			s.step(HandOver{To: c.to, RequestID: 7})
 			require.Equal(t, c.reason, s.outcome())
 			require.Equal(t, role, s.n.Role())
 			require.Nil(t, sent[*Release](s.eff.Send))
@@ -165,8 +165,8 @@ func TestHandOver_RefusedWithTheReason(t *testing.T) {
 
 func TestHandOver_ThatIsOvertakenSaysSo(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
-	s.step(Propose{Ticket: 1, Value: val("x")})
-	s.step(HandOver{To: 1, Ticket: 7})
+	s.step(Propose{RequestID: 1, Value: val("x")})
+	s.step(HandOver{To: 1, RequestID: 7})
 	s.hear(2, &Chosen{B: s.n.Ballot(), Commit: 9})
 	require.Contains(t, s.outcome(), "stopped leading")
 }
@@ -192,17 +192,17 @@ func TestRelease_DropsTheGrantOfExactlyItsBallot(t *testing.T) {
 	s := granted(t)
 	s.hear(2, &Release{b2})
 	s.hear(1, &Release{Ballot{4, 2}})
-	s.hear(2, &Ask{B: b2, From: 1})
+	s.hear(2, &PreVote{B: b2, From: 1})
 	s.refused(RefusedGrant, "a grant of another ballot stays")
 	s.hear(1, &Release{b1})
-	s.hear(2, &Ask{B: b2, From: 1})
-	require.NotNil(t, sent[*AskYes](s.eff.Send))
+	s.hear(2, &PreVote{B: b2, From: 1})
+	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send))
 }
 
 func TestRelease_OnlyFromTheBallotsOwner(t *testing.T) {
 	s := granted(t)
 	s.hear(2, &Release{b1})
-	s.hear(2, &Ask{B: b2, From: 1})
+	s.hear(2, &PreVote{B: b2, From: 1})
 	s.refused(RefusedGrant, "")
 }
 
@@ -217,8 +217,8 @@ func TestRelease_IsNeverGrantedAgain(t *testing.T) {
 	s.n = again
 	s.hear(1, &Heartbeat{B: b1, Round: 2, Period: testLease, First: 1})
 	require.Empty(t, s.eff.Send, "also by a node that was written and read back")
-	s.hear(2, &Ask{B: b2, From: 1})
-	require.NotNil(t, sent[*AskYes](s.eff.Send))
+	s.hear(2, &PreVote{B: b2, From: 1})
+	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send))
 	s.hear(1, &Heartbeat{B: b3, Round: 3, Period: testLease, First: 1})
 	require.True(t, sent[*HeartbeatReply](s.eff.SendAfterSync).Granted, "another ballot of the same owner may be")
 }
@@ -227,29 +227,29 @@ func TestRelease_EndsTheQuarantineForItsOwner(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}})
 	s.hear(2, &Release{b2})
 	s.hear(1, &Release{Ballot{4, 2}})
-	s.hear(2, &Ask{B: b2, From: 1})
+	s.hear(2, &PreVote{B: b2, From: 1})
 	s.refused(RefusedQuarantine, "of a lower ballot, or of another owner")
 	s.hear(1, &Release{b1})
-	s.hear(2, &Ask{B: b2, From: 1})
-	require.NotNil(t, sent[*AskYes](s.eff.Send))
+	s.hear(2, &PreVote{B: b2, From: 1})
+	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send))
 }
 
 func TestTimeoutNow_TheSuccessorCampaignsAtOnceAndWithoutAPreVote(t *testing.T) {
 	s := granted(t)
 	s.hear(1, &Accept{B: b1, First: 1, From: 1, Values: []Value{val("x")}})
-	s.hear(1, &StandNow{B: b1, Commit: 1}) // its Release is late: it is implied
+	s.hear(1, &TimeoutNow{B: b1, Commit: 1}) // its Release is late: it is implied
 	require.Equal(t, Instance(1), s.n.Commit())
 	require.Equal(t, RoleCandidate, s.n.Role())
 	require.True(t, s.eff.Save)
 	require.Equal(t, &Prepare{B: Ballot{6, 1}, From: 2}, sent[*Prepare](s.eff.SendAfterSync))
-	require.Nil(t, sent[*Ask](s.eff.Send))
+	require.Nil(t, sent[*PreVote](s.eff.Send))
 }
 
 func TestTimeoutNow_OfAnOlderBallotIsNoReasonToCampaign(t *testing.T) {
 	s := granted(t)
 	s.wait(2 * testLease)
 	s.hear(2, &Prepare{B: b2, From: 1})
-	s.hear(1, &StandNow{B: b1, Commit: 0})
+	s.hear(1, &TimeoutNow{B: b1, Commit: 0})
 	require.Equal(t, RoleFollower, s.n.Role())
 	require.Equal(t, b2, s.n.Promised())
 }
@@ -261,14 +261,14 @@ func TestTimeoutNow_OfAnOlderBallotTellsNoCommit(t *testing.T) {
 	s.synced()
 	s.hear(2, &Prepare{B: b2, From: 1})
 	s.synced()
-	s.hear(1, &StandNow{B: b1, Commit: 1})
+	s.hear(1, &TimeoutNow{B: b1, Commit: 1})
 	require.Zero(t, s.n.Commit())
 	require.Equal(t, b2, s.n.Promised())
 }
 
 func TestTimeoutNow_ASuccessorThatLacksEntriesCatchesUpFirst(t *testing.T) {
 	s := granted(t)
-	s.hear(1, &StandNow{B: b1, Commit: 1})
+	s.hear(1, &TimeoutNow{B: b1, Commit: 1})
 	require.Equal(t, RoleFollower, s.n.Role())
 	require.Equal(t, &Fetch{From: 1, Through: 1}, sent[*Fetch](s.eff.Send))
 	s.hear(1, &Entries{Commit: 1, Entries: []Entry{{1, b1, val("x")}}})
@@ -280,9 +280,9 @@ func TestTimeoutNow_EndsTheAbstentionAfterAnOwnHandOver(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	b := s.n.Ballot()
 	next := Ballot{b.Round + 1, 2}
-	s.step(HandOver{To: 1, Ticket: 7})
+	s.step(HandOver{To: 1, RequestID: 7})
 	s.hear(1, &Accept{B: next, First: 2, From: 2, Values: []Value{BarrierValue(next)}})
-	s.hear(1, &StandNow{B: next, Commit: 3}) // it lacks instance 3
+	s.hear(1, &TimeoutNow{B: next, Commit: 3}) // it lacks instance 3
 	s.hear(1, &Entries{Commit: 3, Entries: []Entry{{2, next, BarrierValue(next)}, {3, next, val("x")}}})
 	s.wait(testLease / 64)
 	require.Equal(t, RoleAsking, s.n.Role())
@@ -291,9 +291,9 @@ func TestTimeoutNow_EndsTheAbstentionAfterAnOwnHandOver(t *testing.T) {
 func TestHandOver_PreferredOnesFirstAmongThoseThatHoldEverything(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	s.n.cfg.Preferred = 0b100
-	s.step(HandOver{To: NoSeat, Ticket: 7})
+	s.step(HandOver{To: NoSeat, RequestID: 7})
 	for _, env := range s.eff.Send {
-		if env.Msg.Kind() == KindStandNow {
+		if env.Msg.Kind() == KindTimeoutNow {
 			require.Equal(t, Seat(2), env.To)
 		}
 	}
@@ -303,8 +303,8 @@ func TestHandOver_PreferredOnesFirstAmongThoseThatHoldEverything(t *testing.T) {
 func TestTimeoutNow_AnotherOwnersGrantIsStillHonoured(t *testing.T) {
 	s := granted(t)
 	s.hear(2, &Heartbeat{B: b2, Round: 1, Period: testLease, First: 1})
-	s.hear(1, &StandNow{B: b1})
+	s.hear(1, &TimeoutNow{B: b1})
 	require.Equal(t, RoleFollower, s.n.Role())
-	s.hear(1, &Ask{B: b3, From: 1})
+	s.hear(1, &PreVote{B: b3, From: 1})
 	s.refused(RefusedGrant, "")
 }

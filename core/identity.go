@@ -28,7 +28,7 @@ type identity struct {
 	blanks            SeatSet // voters that told this very incarnation that they are blank
 	blankIncarnations []Incarnation
 	bootstrapWithout  SeatSet // --bootstrap-without
-	probeAt           Instant
+	probeAt           Time
 
 	answered SeatSet // peers that told this process what the node had acknowledged
 }
@@ -80,7 +80,7 @@ func (n *Node) checkGenesis(g *Genesis) error {
 	if g.ClusterID != n.cfg.ClusterID {
 		return fmt.Errorf("core: the log belongs to cluster %q, the configuration says %q", g.ClusterID, n.cfg.ClusterID)
 	}
-	if only := n.cfg.Existing; only != "" && g.Cluster.String() != only {
+	if only := n.cfg.ClusterIncarnation; only != "" && g.Cluster.String() != only {
 		return fmt.Errorf("core: the log belongs to cluster_incarnation %v, the configuration wants %s: is another disk mounted here?", g.Cluster, only)
 	}
 	if own := n.locality.setting.Members.Cluster; !own.IsZero() && own != g.Cluster {
@@ -123,7 +123,7 @@ func (n *Node) founders(seats SeatSet) (founders SeatSet) {
 // blank reports whether this node knows of no cluster, so that one may be founded with it. A file
 // may know of one, and so does a store that has outlived its log.
 func (n *Node) blank() bool {
-	return n.identity.genesis == nil && n.identity.pending == nil && n.cfg.Existing == "" && !n.identity.joins
+	return n.identity.genesis == nil && n.identity.pending == nil && n.cfg.ClusterIncarnation == "" && !n.identity.joins
 }
 
 // LacksLog reports whether this node has a store that outlived its log, and has not joined yet.
@@ -157,7 +157,7 @@ func (n *Node) tickIdentity() {
 func (n *Node) probeAll() {
 	for seat := range Seat(len(n.cfg.Seats)) {
 		if seat != n.cfg.Self && (!n.cfg.Seats[seat].Learner || n.identity.voters.Has(seat)) {
-			n.send(seat, &Probe{Life: n.cfg.ProcessID})
+			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
 		}
 	}
 }
@@ -168,7 +168,7 @@ func (n *Node) answerIdentity(env *Envelope) {
 	identity := &Identity{Blank: n.blank(), Voters: n.voterHash(), Genesis: n.identity.genesis, Adopted: n.identity.adopted}
 	probe, asks := env.Msg.(*Probe)
 	if asks {
-		identity.Life = probe.Life
+		identity.ProcessID = probe.ProcessID
 	}
 	if (asks || env.Epoch < n.members.Epoch) && n.fromVoter(env) { // a node of an earlier epoch may not know which voters to ask
 		identity.Acked, identity.AckedBy = n.learner.peers[env.From].acked, n.voter(env.From).ID

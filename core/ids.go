@@ -53,25 +53,25 @@ func (b Ballot) IsZero() bool { return b == Ballot{} }
 // String prints round.member, as traces and logs show it.
 func (b Ballot) String() string { return fmt.Sprintf("%d.%d", b.Round, b.Member) }
 
-// Instant is a reading of one node's monotonic clock in nanoseconds. It means
+// Time is a reading of one node's monotonic clock in nanoseconds. It means
 // nothing to another node, nor to this node after a restart.
-type Instant int64
+type Time int64
 
 // Never is later than every time that a clock shows.
-const Never Instant = 1<<63 - 1
+const Never Time = 1<<63 - 1
 
 // Add returns the time d after t.
-func (t Instant) Add(d time.Duration) Instant { return t + Instant(d) }
+func (t Time) Add(d time.Duration) Time { return t + Time(d) }
 
 // Sub returns the time from u to t.
-func (t Instant) Sub(u Instant) time.Duration { return time.Duration(t - u) }
+func (t Time) Sub(u Time) time.Duration { return time.Duration(t - u) }
 
 // Position counts the appends that a Node has asked for since it was restored.
 // "Durable up to P" means that the appends 1..P would survive power loss.
 type Position uint64
 
-// Ticket is the host's number for a proposal or an operator's request; 0 means none.
-type Ticket uint64
+// RequestID is the host's number for a proposal or an operator's request; 0 means none.
+type RequestID uint64
 
 // SeatSet is a set of seats.
 type SeatSet uint64

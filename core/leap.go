@@ -18,10 +18,10 @@ const halfOfRounds = 1 << 63
 // while it was away, and must not lose it for good. So as long as such ballots keep coming,
 // it believes twice as much after each lease period.
 type leap struct {
-	doubled uint8   // how often MaxLeap has been doubled
-	nextAt  Instant // the earliest time for the next doubling; 0: no such ballot was seen
-	from    Seat    // the sender of the last ballot that was refused
-	ballot  Ballot  // that ballot; zero: none
+	doubled uint8  // how often MaxLeap has been doubled
+	nextAt  Time   // the earliest time for the next doubling; 0: no such ballot was seen
+	from    Seat   // the sender of the last ballot that was refused
+	ballot  Ballot // that ballot; zero: none
 }
 
 // ballotPlausible reports whether the ballots in a peer's message are near enough to this node's

@@ -11,12 +11,12 @@ import (
 // inBallot are all messages that could make a node take up ballot b of n1.
 func inBallot(b Ballot) []Message {
 	return []Message{
-		&Ask{B: b, From: 1},
+		&PreVote{B: b, From: 1},
 		&Prepare{B: b, From: 1},
 		&Accept{B: b, First: 1, From: 1, Values: []Value{val("x")}},
 		&Heartbeat{B: b, Round: 1, Period: testLease},
 		&Release{B: b},
-		&StandNow{B: b},
+		&TimeoutNow{B: b},
 		&Nack{Reason: RefusedPromised, Promised: b},
 		&Entries{Commit: 1, Entries: []Entry{{1, b, val("x")}}},
 	}
@@ -97,8 +97,8 @@ func TestHeartbeat_APeriodFarAboveTheOwnIsNotGranted(t *testing.T) {
 func TestLeap_APromiseOfAnEntryInAnImpossibleBallotDoesNotElect(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.wait(time.Minute)
-	ask := sent[*Ask](s.eff.Send)
-	s.hear(1, &AskYes{B: ask.B})
+	ask := sent[*PreVote](s.eff.Send)
+	s.hear(1, &PreVoteGranted{B: ask.B})
 	s.synced()
 	s.unmoved("a ballot too far above this node's own", s.from(1, &Promise{B: ask.B, From: 1, Entries: []Entry{{1, Ballot{1 << 60, 2}, val("x")}}}))
 	require.Equal(t, RoleCandidate, s.n.Role())

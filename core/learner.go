@@ -13,8 +13,8 @@ type learner struct {
 	peers   []peer
 
 	source         Seat          // the peer that was asked last; peers are asked in turn
-	fetchDeadline  Instant       // when the next peer is asked; Never: no Fetch is out
-	fetchStartedAt Instant       // when the next entries were first asked for; 0: they weren't
+	fetchDeadline  Time          // when the next peer is asked; Never: no Fetch is out
+	fetchStartedAt Time          // when the next entries were first asked for; 0: they weren't
 	fetchTimeout   time.Duration // follows from how long the last answer took
 	fetchThrough   Instance      // the last instance to fetch
 
@@ -27,13 +27,13 @@ type learner struct {
 type peer struct {
 	incarnation     Incarnation // as it last said itself; zero: unknown
 	commit          Instance    // the highest commit index that it reported
-	unansweredSince Instant     // since when it is asked for entries that it has, and sends none; 0: it isn't
+	unansweredSince Time        // since when it is asked for entries that it has, and sends none; 0: it isn't
 	acked           Acknowledged
 	spoken          spoken
 	vote            heardVote // for status only: no decision depends on it
 
 	voter        *Member     // in this epoch; nil: none
-	voterHeardAt Instant     // when that disk last spoke to this one
+	voterHeardAt Time        // when that disk last spoke to this one
 	applicant    applicant   // a node without a vote under this name
 	epoch        Instance    // its epoch, if that was later than this node's
 	fetchedFrom  Incarnation // the disk that was last asked for entries
@@ -298,7 +298,7 @@ func (n *Node) appendChosen(e *Entry) bool {
 	}
 	n.noteChosen(e.Instance, e.Value)
 	n.setCommit(e.Instance)
-	n.trace(Event{Action: ActTake, Instance: e.Instance, Ballot: e.Ballot, Digest: e.Value.Digest()})
+	n.trace(Event{Action: ActTake, Instance: e.Instance, Ballot: e.Ballot, ValueHash: e.Value.Hash()})
 	return true
 }
 

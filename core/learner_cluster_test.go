@@ -63,7 +63,7 @@ func TestBehind_APeerThatWithholdsEntriesHoldsNobodyUp(t *testing.T) {
 			return false
 		}
 		switch msg.(type) {
-		case *Behind, *Nack, *Chosen, *AskYes, *Promise, *HeartbeatReply:
+		case *Behind, *Nack, *Chosen, *PreVoteGranted, *Promise, *HeartbeatReply:
 			return false
 		default:
 			return true

@@ -172,7 +172,7 @@ func TestCatchUp_RaisesAVotersPromise(t *testing.T) {
 	s.hear(1, m)
 	require.True(t, s.eff.Save)
 	require.Equal(t, HardState{Promised: b2, Commit: 1}, s.eff.State)
-	s.hear(1, &Ask{B: b1, From: 2})
+	s.hear(1, &PreVote{B: b1, From: 2})
 	require.Equal(t, RefusedPromised, sent[*Nack](s.eff.SendAfterSync).Reason)
 
 	l := newSoloLearner(t)

@@ -11,20 +11,20 @@ import (
 type lease struct {
 	// As an acceptor.
 	grant            Ballot        // the ballot granted last
-	grantEnd         Instant       // the grant is honoured before this time
+	grantEnd         Time          // the grant is honoured before this time
 	longestPeriod    time.Duration // the longest ever granted; part of the hard state
-	quarantineEnd    Instant       // the restart quarantine ends here
+	quarantineEnd    Time          // the restart quarantine ends here
 	quarantineBallot Ballot        // during the quarantine only this ballot's owner gets a promise
 	released         Ballot        // the highest that was handed over: never granted again
 	heardMaster      Seat          // the master that a node without a vote heard last; valid before heardMasterUntil
-	heardMasterUntil Instant
+	heardMasterUntil Time
 
 	// As a master.
-	end         Instant // reads may be served before this
-	round       uint64  // the number of the newest round of heartbeats
+	end         Time   // reads may be served before this
+	round       uint64 // the number of the newest round of heartbeats
 	rounds      [leaseRounds]leaseRound
-	heartbeatAt Instant // when the next heartbeat is due
-	stepDownAt  Instant // without a lease by then, the master steps down
+	heartbeatAt Time // when the next heartbeat is due
+	stepDownAt  Time // without a lease by then, the master steps down
 }
 
 // leaseRounds is how many rounds may be on their way at once; an answer to an
@@ -33,7 +33,7 @@ const leaseRounds = 8
 
 type leaseRound struct {
 	round  uint64
-	sentAt Instant
+	sentAt Time
 	grants SeatSet
 }
 
@@ -46,7 +46,7 @@ func margin(period time.Duration) time.Duration {
 // start begins the restart quarantine: what this node granted before its restart
 // it has forgotten, but it granted in no ballot above the one durably promised,
 // and never for longer than the longest period on disk.
-func (l *lease) start(now Instant, r Restored) {
+func (l *lease) start(now Time, r Restored) {
 	l.longestPeriod = r.LongestLease
 	l.heartbeatAt, l.stepDownAt = Never, Never
 	if l.longestPeriod > 0 {
@@ -55,7 +55,7 @@ func (l *lease) start(now Instant, r Restored) {
 	}
 }
 
-func (l *lease) quarantined(now Instant, m MemberID) bool {
+func (l *lease) quarantined(now Time, m MemberID) bool {
 	return now < l.quarantineEnd && m != l.quarantineBallot.Member
 }
 
@@ -67,13 +67,13 @@ func (l *lease) endQuarantine(b Ballot) {
 	}
 }
 
-func (l *lease) grantedToOther(now Instant, m MemberID) bool {
+func (l *lease) grantedToOther(now Time, m MemberID) bool {
 	return now < l.grantEnd && m != l.grant.Member
 }
 
 // freeAt is when neither a grant nor the quarantine keeps this node from promising to member m.
-func (l *lease) freeAt(m MemberID) Instant {
-	var at Instant
+func (l *lease) freeAt(m MemberID) Time {
+	var at Time
 	if m != l.quarantineBallot.Member {
 		at = l.quarantineEnd
 	}
@@ -84,7 +84,7 @@ func (l *lease) freeAt(m MemberID) Instant {
 }
 
 // begin is called when a ballot is won: no lease yet, one must come in time.
-func (l *lease) begin(now Instant, timeout time.Duration) {
+func (l *lease) begin(now Time, timeout time.Duration) {
 	l.end, l.rounds, l.heartbeatAt, l.stepDownAt = 0, [leaseRounds]leaseRound{}, now, now.Add(timeout)
 }
 
@@ -104,7 +104,7 @@ func (n *Node) heartbeat() {
 	others := len(n.effects.Send)
 	n.broadcast(&Heartbeat{B: n.proposer.ballot, Round: n.lease.round, Period: n.cfg.LeasePeriod,
 		First: n.proposer.first, Commit: n.learner.commit, Last: n.learner.commit + Instance(len(n.proposer.inFlight)),
-		Marks: n.digestReports()})
+		Digests: n.digestReports()})
 	if others > 0 { // it leaves first: what a new master proposes again may take most of a lease period
 		n.effects.Send = append(slices.Clone(n.effects.Send[others:]), n.effects.Send[:others]...)
 	}
@@ -152,10 +152,10 @@ func (n *Node) onHeartbeat(from Seat, m *Heartbeat) {
 	n.campaignAfter(n.lease.grantEnd, n.jitter())
 	n.learnCommit(from, m.B, m.Commit)
 	ready := n.updateReadiness(m.Commit, afterSilence)
-	n.onMasterDigests(from, m.Marks)
-	reply := &HeartbeatReply{B: m.B, Round: m.Round, Granted: true, Promised: n.acceptor.promised, Marks: n.newestDigests(),
+	n.onMasterDigests(from, m.Digests)
+	reply := &HeartbeatReply{B: m.B, Round: m.Round, Granted: true, Promised: n.acceptor.promised, Digests: n.newestDigests(),
 		Last: n.acceptor.contiguous(m.B, max(m.First, n.learner.commit+1)), Commit: n.learner.commit,
-		Fit: ready, Wants: ready && n.wantsToLead(), Lags: n.lags(m.Commit, afterSilence)}
+		Ready: ready, WantsToLead: ready && n.wantsToLead(), Lags: n.lags(m.Commit, afterSilence)}
 	if n.grantIsDurable(m.B, m.Period) {
 		n.send(from, reply)
 		return
@@ -174,7 +174,7 @@ func (n *Node) onHeartbeatReply(from Seat, m *HeartbeatReply) {
 		n.proposer.progress[from].grantedAt = max(n.proposer.progress[from].grantedAt, r.sentAt)
 		n.extendLease()
 	}
-	n.onFollowerDigests(from, m.Marks)
+	n.onFollowerDigests(from, m.Digests)
 	if n.proposer.role != RoleMaster { // the digests showed that this node has diverged
 		return
 	}
@@ -183,11 +183,11 @@ func (n *Node) onHeartbeatReply(from Seat, m *HeartbeatReply) {
 		return
 	}
 	n.recordMatch(from, max(m.Last, m.Commit))
-	n.proposer.progress[from].ready, n.proposer.progress[from].lags = m.Fit, m.Lags
+	n.proposer.progress[from].ready, n.proposer.progress[from].lags = m.Ready, m.Lags
 	if m.Lags && n.stepDownForLagging() {
 		return
 	}
-	if m.Wants {
+	if m.WantsToLead {
 		n.handOverToPreferred(from)
 	}
 	n.resend(from, max(m.Last, m.Commit), r.sentAt)
@@ -212,7 +212,7 @@ func (n *Node) extendLease() {
 
 // LeaseEnd is the time before which reads of the applied state are
 // linearizable: 0 unless this node is a master whose barrier is applied.
-func (n *Node) LeaseEnd() Instant {
+func (n *Node) LeaseEnd() Time {
 	if n.proposer.role != RoleMaster || n.learner.commit < n.proposer.barrier || n.learner.applied < n.proposer.barrier || !n.trusted() {
 		return 0
 	}

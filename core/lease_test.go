@@ -9,8 +9,8 @@ import (
 
 // mayAsk reports whether n0 would promise n2 a ballot now, and why not.
 func (s *solo) mayAsk() Refusal {
-	s.hear(2, &Ask{B: Ballot{Round: 1000, Member: 3}, From: s.n.Commit() + 1})
-	if sent[*AskYes](s.eff.Send) != nil {
+	s.hear(2, &PreVote{B: Ballot{Round: 1000, Member: 3}, From: s.n.Commit() + 1})
+	if sent[*PreVoteGranted](s.eff.Send) != nil {
 		return 0
 	}
 	return sent[*Nack](s.eff.SendAfterSync).Reason

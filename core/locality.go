@@ -22,7 +22,7 @@ type locality struct {
 // waiverRequest is an operator's request, done when the instance is chosen.
 type waiverRequest struct {
 	instance  Instance
-	requestID Ticket
+	requestID RequestID
 }
 
 // maxWaivers is how many waivers may wait to be chosen above the window: with a
@@ -81,7 +81,7 @@ func (n *Node) quorum() Quorum {
 	for k, w := range n.waivers {
 		switch {
 		case k == 0:
-			waived = n.locality.setting.After(n.learner.commit+1, w).Waived
+			waived = n.locality.setting.WithWaiver(n.learner.commit+1, w).Waived
 		case w.Waived && n.waiverCounts(n.proposer.inFlight[k].votes):
 			waived = append(slices.Clone(waived), w.Datacentre)
 		}
@@ -133,7 +133,7 @@ func (n *Node) noteChosen(i Instance, v Value) {
 // adoptSetting takes over what a chosen entry led to, or a snapshot had. It goes to the
 // log: the entry that holds the waiver will be collapsed one day.
 func (n *Node) adoptSetting(s Setting) {
-	if s.At <= n.locality.setting.At {
+	if s.Instance <= n.locality.setting.Instance {
 		return
 	}
 	n.locality.setting = s
@@ -157,22 +157,22 @@ func (n *Node) restoreSetting(setting []byte) error {
 // site is lost.
 func (n *Node) onWaive(in Waive) {
 	if o := n.waiveRefused(in); o != done {
-		n.answerOperator(in.Ticket, o)
+		n.answerOperator(in.RequestID, o)
 		return
 	}
 	s, i := n.newestSetting()
 	if s.Has(in.Datacentre) != in.Waived || slices.Contains(s.Provisional, in.Datacentre) {
 		if !n.hasSlotForWaiver() {
-			n.answerOperator(in.Ticket, refused("too many waivers wait to be chosen"))
+			n.answerOperator(in.RequestID, refused("too many waivers wait to be chosen"))
 			return
 		}
 		i = n.proposeWaiver(Waiver{Datacentre: in.Datacentre, Waived: in.Waived})
 	}
 	if i <= n.learner.commit {
-		n.answerOperator(in.Ticket, done)
+		n.answerOperator(in.RequestID, done)
 		return
 	}
-	n.locality.waiting = append(n.locality.waiting, waiverRequest{i, in.Ticket})
+	n.locality.waiting = append(n.locality.waiting, waiverRequest{i, in.RequestID})
 }
 
 // hasSlotForWaiver reports whether acceptors would take one more, behind all that is to be proposed.
@@ -180,8 +180,8 @@ func (n *Node) hasSlotForWaiver() bool {
 	return n.nextInstance()+Instance(len(n.proposer.backlog)) <= n.proposable()
 }
 
-func (n *Node) answerOperator(id Ticket, o Outcome) {
-	o.Ticket = id
+func (n *Node) answerOperator(id RequestID, o Outcome) {
+	o.RequestID = id
 	n.effects.Outcomes = append(n.effects.Outcomes, o)
 }
 
@@ -210,7 +210,7 @@ func (n *Node) newestSetting() (s Setting, i Instance) {
 	s = n.locality.setting
 	for k, w := range n.waivers {
 		i = n.learner.commit + 1 + Instance(k)
-		s = s.After(i, w)
+		s = s.WithWaiver(i, w)
 	}
 	return s, i
 }

@@ -57,7 +57,7 @@ func (s *sites) onRecord(i Instance, dc string) bool {
 	var setting Setting
 	for k := Instance(1); k <= i; k++ {
 		if w, err := s.chosen1[k].Waiver(); err == nil {
-			setting = setting.After(k, w)
+			setting = setting.WithWaiver(k, w)
 		}
 	}
 	if setting.Has(dc) {
@@ -102,7 +102,7 @@ func (s *sites) turnOf() {
 	h := s.hosts[k]
 	switch s.rng.below(12) {
 	case 0, 1, 2, 3:
-		if m := s.master(); m != nil && m.node.Room() > 0 {
+		if m := s.master(); m != nil && m.node.FreeSlots() > 0 {
 			s.propose(m, fmt.Sprint(s.seq))
 		}
 	case 4:
@@ -127,7 +127,7 @@ func (s *sites) turnOf() {
 		waived := s.rng.below(3) > 0
 		for _, h := range s.hosts {
 			if !h.down {
-				s.step(h, Waive{Datacentre: dc, Waived: waived, Ticket: 9})
+				s.step(h, Waive{Datacentre: dc, Waived: waived, RequestID: 9})
 			}
 		}
 	}
@@ -146,7 +146,7 @@ func (s *sites) heal() {
 	}
 	for range 2 {
 		s.until(fmt.Sprintf("seed %d: a master that takes updates", s.seed), time.Minute, func() bool {
-			return s.master() != nil && s.master().node.Room() > 0
+			return s.master() != nil && s.master().node.FreeSlots() > 0
 		})
 		m := s.master()
 		at := m.applied + 1

@@ -32,7 +32,7 @@ func newSoloOf(t *testing.T, seats []SeatConfig, r Restored) *solo {
 // waiveB is an entry that lets datacentre b go, waivedB what it leads to in instance i.
 var waiveB = WaiverValue(Waiver{Datacentre: "b", Waived: true})
 
-func waivedB(i Instance) Setting { return Setting{At: i, Waived: []string{"b"}} }
+func waivedB(i Instance) Setting { return Setting{Instance: i, Waived: []string{"b"}} }
 
 func TestLocality_AMajorityInOneDatacentreChoosesNothing(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{}).lead()
@@ -64,7 +64,7 @@ func leadAlone(t *testing.T, r Restored, entries ...Entry) *solo {
 func TestWaive_CountsForWhatWaitsBeforeIt(t *testing.T) {
 	s := leadAlone(t, Restored{})
 	b := s.n.Ballot()
-	s.step(Waive{Datacentre: "b", Waived: true, Ticket: 7})
+	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 7})
 	m := sent[*Accept](s.eff.Send)
 	require.Equal(t, []Value{waiveB}, m.Values)
 	require.Equal(t, Instance(2), m.From)
@@ -73,28 +73,28 @@ func TestWaive_CountsForWhatWaitsBeforeIt(t *testing.T) {
 	require.Zero(t, s.n.Commit(), "one durable copy is no record")
 	s.synced()
 	require.Equal(t, Instance(2), s.n.Commit())
-	require.Equal(t, []Outcome{{Ticket: 7}}, s.eff.Outcomes)
+	require.Equal(t, []Outcome{{RequestID: 7}}, s.eff.Outcomes)
 	require.Contains(t, s.eff.Append, Record{Kind: RecordSetting, Bytes: EncodeSetting(nil, waivedB(2))})
 	require.Equal(t, waivedB(2), s.n.Setting())
 }
 
 func TestWaive_DoesNotCountBeforeAMajorityHoldsIt(t *testing.T) {
 	s := leadAlone(t, Restored{})
-	s.step(Waive{Datacentre: "b", Waived: true, Ticket: 7})
+	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 7})
 	s.synced() // on this disk only: lost with it
 	require.Zero(t, s.n.Commit())
 }
 
 func TestWaive_IsSaidOnce(t *testing.T) {
 	s := leadAlone(t, Restored{})
-	s.step(Waive{Datacentre: "b", Waived: true, Ticket: 7})
-	s.step(Waive{Datacentre: "b", Waived: true, Ticket: 8})
+	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 7})
+	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 8})
 	require.Nil(t, sent[*Accept](s.eff.Send), "it is on its way")
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 2})
 	s.synced()
-	require.Equal(t, []Outcome{{Ticket: 7}, {Ticket: 8}}, s.eff.Outcomes)
-	s.step(Waive{Datacentre: "b", Waived: true, Ticket: 9})
-	require.Equal(t, []Outcome{{Ticket: 9}}, s.eff.Outcomes, "nothing to do is done")
+	require.Equal(t, []Outcome{{RequestID: 7}, {RequestID: 8}}, s.eff.Outcomes)
+	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 9})
+	require.Equal(t, []Outcome{{RequestID: 9}}, s.eff.Outcomes, "nothing to do is done")
 	require.Empty(t, s.eff.Append)
 }
 
@@ -148,16 +148,16 @@ func TestRestore_TheSiteIsAskedForFromItsOwnEntryOn(t *testing.T) {
 	b := s.n.Ballot()
 	s.hear(1, &Accepted{B: b, Through: 10, Commit: 9})
 	s.synced()
-	s.step(Propose{Ticket: 1, Value: val("before")})
-	s.step(Waive{Datacentre: "b", Ticket: 7})
+	s.step(Propose{RequestID: 1, Value: val("before")})
+	s.step(Waive{Datacentre: "b", RequestID: 7})
 	s.synced()
 	s.hear(1, &Accepted{B: b, Through: 12, Commit: 9})
 	require.Equal(t, Instance(11), s.n.Commit(), "what was proposed before it needs no vote of b")
 	require.Empty(t, s.eff.Outcomes)
 	s.hear(2, &Accepted{B: b, Through: 12, Commit: 9})
-	require.Equal(t, []Outcome{{Ticket: 7}}, s.eff.Outcomes, "done says: b holds everything up to here")
-	require.Equal(t, Setting{At: 12}, s.n.Setting())
-	s.step(Propose{Ticket: 2, Value: val("after")})
+	require.Equal(t, []Outcome{{RequestID: 7}}, s.eff.Outcomes, "done says: b holds everything up to here")
+	require.Equal(t, Setting{Instance: 12}, s.n.Setting())
+	s.step(Propose{RequestID: 2, Value: val("after")})
 	s.hear(1, &Accepted{B: b, Through: 13, Commit: 12})
 	s.synced()
 	require.Equal(t, Instance(12), s.n.Commit())
@@ -165,13 +165,13 @@ func TestRestore_TheSiteIsAskedForFromItsOwnEntryOn(t *testing.T) {
 
 func TestRestore_OfASiteThatIsStillLostCanBeTakenBack(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{HardState: HardState{Commit: 9}, Setting: EncodeSetting(nil, waivedB(1))}).lead()
-	s.step(Waive{Datacentre: "b", Ticket: 7})
+	s.step(Waive{Datacentre: "b", RequestID: 7})
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 11, Commit: 9})
 	require.Empty(t, s.n.Awaited(), "b may be about to answer")
 	s.wait(testLease / 4)
 	require.Equal(t, []string{"b"}, s.n.Awaited())
-	s.step(Waive{Datacentre: "b", Waived: true, Ticket: 8})
+	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 8})
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 12, Commit: 9})
 	require.Equal(t, Instance(12), s.n.Commit())
@@ -188,12 +188,12 @@ func TestWaive_FitsBehindAFullWindow(t *testing.T) {
 	}
 	s := leadAlone(t, Restored{}, entries...)
 	require.Equal(t, DefaultAlpha, s.n.InFlight(), "the window bounds what is proposed again")
-	s.step(Waive{Datacentre: "b", Waived: true, Ticket: 7})
+	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 7})
 	require.Equal(t, 2*DefaultAlpha+1, s.n.InFlight())
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 2*DefaultAlpha + 1})
 	require.Equal(t, Instance(2*DefaultAlpha+1), s.n.Commit())
-	require.Equal(t, []Outcome{{Ticket: 7}}, s.eff.Outcomes)
+	require.Equal(t, []Outcome{{RequestID: 7}}, s.eff.Outcomes)
 	require.Equal(t, Instance(2*DefaultAlpha+2), s.n.proposer.barrier)
 	require.Equal(t, BarrierValue(s.n.Ballot()), s.n.acceptor.entry(s.n.proposer.barrier).value)
 
@@ -220,7 +220,7 @@ func TestWaive_FitsBehindAllBytesThatMayBeUndecided(t *testing.T) {
 func TestWaive_WhatWaitsIsBounded(t *testing.T) {
 	s := leadAlone(t, Restored{})
 	for k := range 3 * maxWaivers {
-		s.step(Waive{Datacentre: "b", Waived: k%2 == 0, Ticket: 1})
+		s.step(Waive{Datacentre: "b", Waived: k%2 == 0, RequestID: 1})
 		if len(s.eff.Outcomes) > 0 {
 			require.Contains(t, s.eff.Outcomes[0].Text, "too many")
 		}
@@ -230,25 +230,25 @@ func TestWaive_WhatWaitsIsBounded(t *testing.T) {
 
 func TestWaive_RefusedWithTheReason(t *testing.T) {
 	ask := func(s *solo, dc string) string {
-		return s.step(Waive{Datacentre: dc, Waived: true, Ticket: 7}).Outcomes[0].Text
+		return s.step(Waive{Datacentre: dc, Waived: true, RequestID: 7}).Outcomes[0].Text
 	}
 	require.Equal(t, notMaster.Text, ask(newSoloOf(t, twoSites(), Restored{}), "b"))
 	require.Equal(t, `no voter is in datacentre "c"; there are a b`, ask(leadAlone(t, Restored{}), "c"))
 	require.Contains(t, ask(newSolo(t, Restored{}).lead(), "b"), "counts by majority")
 	s := leadAlone(t, Restored{})
-	s.step(Waive{Datacentre: "b", Waived: true, Ticket: 7})
+	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 7})
 	s.step(DropMaster{})
-	require.Contains(t, s.eff.Outcomes, Outcome{Ticket: 7, Reason: ReasonTryAgain, Text: steppedDown.Text})
+	require.Contains(t, s.eff.Outcomes, Outcome{RequestID: 7, Reason: ReasonTryAgain, Text: steppedDown.Text})
 	s.lead().step(DropMaster{})
 	require.Empty(t, s.eff.Outcomes, "it is told once")
 }
 
 func TestSetting_ForeignBytesGiveAReason(t *testing.T) {
-	good := EncodeSetting(nil, Setting{At: 3, Waived: []string{"a", "b"}})
+	good := EncodeSetting(nil, Setting{Instance: 3, Waived: []string{"a", "b"}})
 	s, err := DecodeSetting(good)
 	require.NoError(t, err)
 	require.Equal(t, "waived a b, as of instance 3", s.String())
-	for _, bad := range [][]byte{good[:len(good)-1], append(good, 0), {2}, EncodeSetting(nil, Setting{At: 1, Waived: []string{"b", "a"}}),
+	for _, bad := range [][]byte{good[:len(good)-1], append(good, 0), {2}, EncodeSetting(nil, Setting{Instance: 1, Waived: []string{"b", "a"}}),
 		EncodeSetting(nil, Setting{}), {1, 1, 0, 0, 0, 0, 0, 0, 0, 255}} {
 		_, err := DecodeSetting(bad)
 		require.Error(t, err, "%v", bad)
@@ -266,8 +266,8 @@ func TestSetting_ForeignBytesGiveAReason(t *testing.T) {
 }
 
 func FuzzSetting(f *testing.F) {
-	f.Add(EncodeSetting(nil, Setting{At: 3, Waived: []string{"a", "b"}}))
-	f.Add(EncodeSetting(nil, Setting{At: 1 << 60}))
+	f.Add(EncodeSetting(nil, Setting{Instance: 3, Waived: []string{"a", "b"}}))
+	f.Add(EncodeSetting(nil, Setting{Instance: 1 << 60}))
 	f.Add([]byte{1, 1, 0, 0, 0, 0, 0, 0, 0, 255})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := DecodeSetting(b)
@@ -296,21 +296,21 @@ func FuzzGenesis(f *testing.F) {
 func TestSetting_OfAllDatacentresFits(t *testing.T) {
 	var s Setting
 	for k := range maxEnumerated {
-		s = s.After(Instance(k+1), Waiver{Datacentre: strings.Repeat(string(rune('a'+k)), MaxDatacentreBytes), Waived: true})
+		s = s.WithWaiver(Instance(k+1), Waiver{Datacentre: strings.Repeat(string(rune('a'+k)), MaxDatacentreBytes), Waived: true})
 	}
 	require.Len(t, s.Waived, maxEnumerated)
 	require.LessOrEqual(t, len(EncodeSetting(nil, s)), MaxSettingBytes)
 }
 
 func TestSetting_AWaiverChangesOneDatacentreAndLeavesTheOthers(t *testing.T) {
-	s := Setting{}.After(1, Waiver{Datacentre: "b", Waived: true}).After(2, Waiver{Datacentre: "c", Waived: true}).After(5, Waiver{Datacentre: "a", Waived: true})
-	require.Equal(t, Setting{At: 5, Waived: []string{"a", "b", "c"}}, s)
-	require.Equal(t, Setting{At: 6, Waived: []string{"a", "c"}}, s.After(6, Waiver{Datacentre: "b", Waived: false}))
-	require.Equal(t, Setting{At: 6, Waived: []string{"a", "b", "c"}}, s.After(6, Waiver{Datacentre: "b", Waived: true}), "once is enough")
-	require.Equal(t, s, s.After(5, Waiver{Datacentre: "b", Waived: false}), "it is in there already")
+	s := Setting{}.WithWaiver(1, Waiver{Datacentre: "b", Waived: true}).WithWaiver(2, Waiver{Datacentre: "c", Waived: true}).WithWaiver(5, Waiver{Datacentre: "a", Waived: true})
+	require.Equal(t, Setting{Instance: 5, Waived: []string{"a", "b", "c"}}, s)
+	require.Equal(t, Setting{Instance: 6, Waived: []string{"a", "c"}}, s.WithWaiver(6, Waiver{Datacentre: "b", Waived: false}))
+	require.Equal(t, Setting{Instance: 6, Waived: []string{"a", "b", "c"}}, s.WithWaiver(6, Waiver{Datacentre: "b", Waived: true}), "once is enough")
+	require.Equal(t, s, s.WithWaiver(5, Waiver{Datacentre: "b", Waived: false}), "it is in there already")
 
 	encoded := EncodeSetting(nil, s)
-	require.Equal(t, EncodeSetting(nil, Setting{At: 6, Waived: []string{"a", "c"}}), SettingAfter(encoded, 6, WaiverValue(Waiver{Datacentre: "b", Waived: false})))
+	require.Equal(t, EncodeSetting(nil, Setting{Instance: 6, Waived: []string{"a", "c"}}), SettingAfter(encoded, 6, WaiverValue(Waiver{Datacentre: "b", Waived: false})))
 	for _, v := range []Value{nil, val("x"), {KindLocality}, {KindLocality, 1, 1}, waiveB[:len(waiveB)-1], append(slices.Clone(waiveB), 0)} {
 		_, err := v.Waiver()
 		require.Error(t, err, "%v", v)
@@ -420,7 +420,7 @@ func TestWaive_SucceedsThoughMastersComeAndGo(t *testing.T) {
 		c.run(100 * time.Millisecond)
 		c.crash(2)
 		c.run(time.Duration(seed) * time.Second) // however long nobody noticed
-		if m := c.master(); m != nil && m.node.Room() > 0 {
+		if m := c.master(); m != nil && m.node.FreeSlots() > 0 {
 			c.propose(m, "stuck")
 		}
 		done := func() bool {
@@ -436,7 +436,7 @@ func TestWaive_SucceedsThoughMastersComeAndGo(t *testing.T) {
 		for k := 0; !done(); k++ {
 			require.Less(t, k, 160, "seed %d: four lease periods of trying", seed)
 			for _, h := range c.hosts[:2] {
-				c.step(h, Waive{Datacentre: "b", Waived: true, Ticket: 5})
+				c.step(h, Waive{Datacentre: "b", Waived: true, RequestID: 5})
 			}
 			c.run(50 * time.Millisecond)
 		}
@@ -466,7 +466,7 @@ func TestConversation_ALostSite(t *testing.T) {
 	c.run(20 * time.Millisecond)
 	require.Equal(t, at, m.applied, "it waits for datacentre b")
 	note("an operator waives b")
-	c.step(m, Waive{Datacentre: "b", Waived: true, Ticket: 5})
+	c.step(m, Waive{Datacentre: "b", Waived: true, RequestID: 5})
 	c.run(20 * time.Millisecond)
 	require.Equal(t, at+2, m.applied)
 	note("another update")
@@ -476,9 +476,9 @@ func TestConversation_ALostSite(t *testing.T) {
 	note("n2 is back, and an operator asks for b again")
 	c.restart(2)
 	c.run(500 * time.Millisecond)
-	c.step(m, Waive{Datacentre: "b", Ticket: 6})
+	c.step(m, Waive{Datacentre: "b", RequestID: 6})
 	c.run(20 * time.Millisecond)
-	require.Equal(t, []Outcome{{Ticket: 5}, {Ticket: 6}}, m.ended)
+	require.Equal(t, []Outcome{{RequestID: 5}, {RequestID: 6}}, m.ended)
 	require.Equal(t, at+4, c.hosts[2].applied)
 	golden(t, "a-lost-site", out.String())
 }

@@ -19,16 +19,16 @@ type Member struct {
 
 // Change lets one voter leave, or one enter, or both at once.
 type Change struct {
-	From Instance // the boundary: the first instance that the new voters decide; 0: no change
-	Out  string   // the voter that leaves; "": none
-	In   Member   // the voter that enters; without a name: none
+	From    Instance // the boundary: the first instance that the new voters decide; 0: no change
+	Removed string   // the voter that leaves; "": none
+	Added   Member   // the voter that enters; without a name: none
 }
 
 // Membership says which nodes belong to a cluster (spec TLogSwitch: Conf). The genesis has the
 // first, and each entry of KindMembers the whole next one. Its slices are never changed.
 type Membership struct {
-	Cluster Incarnation
-	At      Instance // of the entry that holds it; 0: the genesis does
+	Cluster  Incarnation
+	Instance Instance // of the entry that holds it; 0: the genesis does
 	// Epoch names the configuration: the first instance that Voters decide, 0 for the founders.
 	Epoch    Instance
 	Voters   []Member // ascending by name; at least one
@@ -104,10 +104,10 @@ func (m Membership) InForce(i Instance) Membership {
 // withChange returns the membership that a change leads to.
 func (m Membership) withChange(c Change) Membership {
 	m.Epoch, m.Change = c.From, Change{}
-	m.Voters = withoutMember(m.Voters, c.Out)
-	if c.In.Name != "" {
-		m.Voters = withMember(m.Voters, c.In)
-		m = m.withoutLearner(c.In.Name)
+	m.Voters = withoutMember(m.Voters, c.Removed)
+	if c.Added.Name != "" {
+		m.Voters = withMember(m.Voters, c.Added)
+		m = m.withoutLearner(c.Added.Name)
 	}
 	return m
 }
@@ -203,10 +203,10 @@ func (v Value) Members() (base Instance, m Membership, err error) {
 }
 
 func appendMembership(dst []byte, m *Membership) []byte {
-	dst = appendUint64(appendUint64(append(dst, m.Cluster[:]...), uint64(m.At)), uint64(m.Epoch))
+	dst = appendUint64(appendUint64(append(dst, m.Cluster[:]...), uint64(m.Instance)), uint64(m.Epoch))
 	dst = appendMembers(appendMembers(dst, m.Voters), m.Learners)
 	dst = appendString(appendString(dst, m.Joining), m.Replaces)
-	dst = appendMember(appendString(appendUint64(dst, uint64(m.Change.From)), m.Change.Out), m.Change.In)
+	dst = appendMember(appendString(appendUint64(dst, uint64(m.Change.From)), m.Change.Removed), m.Change.Added)
 	dst = append(appendMemberID(dst, m.LastID), byte(len(m.Retired)))
 	for _, disk := range m.Retired {
 		dst = append(dst, disk[:]...)
@@ -234,12 +234,12 @@ func appendMemberID(dst []byte, id MemberID) []byte {
 func (m Membership) encodedBytes() int { return len(appendMembership(nil, &m)) }
 
 func (d *decoder) membership() Membership {
-	m := Membership{Cluster: d.incarnation(), At: d.instance(), Epoch: d.instance(), Voters: d.members(), Learners: d.members(),
-		Joining: d.Text(), Replaces: d.Text(), Change: Change{From: d.instance(), Out: d.Text(), In: d.member()}, LastID: MemberID(d.U32())}
+	m := Membership{Cluster: d.incarnation(), Instance: d.instance(), Epoch: d.instance(), Voters: d.members(), Learners: d.members(),
+		Joining: d.Text(), Replaces: d.Text(), Change: Change{From: d.instance(), Removed: d.Text(), Added: d.member()}, LastID: MemberID(d.U32())}
 	for left := d.U8(); left > 0 && !d.Failed; left-- {
 		m.Retired = append(m.Retired, d.incarnation())
 	}
-	ordered := m.At != 0 && (m.Change.From == 0 || m.Epoch <= m.At && m.At < m.Change.From) // once its change is in force, Epoch is above its instance
+	ordered := m.Instance != 0 && (m.Change.From == 0 || m.Epoch <= m.Instance && m.Instance < m.Change.From) // once its change is in force, Epoch is above its instance
 	d.Failed = d.Failed || !ordered || !m.wellFormed() || !m.withChange(m.Change).wellFormed() || m.encodedBytes() > MaxMembershipBytes
 	return m
 }

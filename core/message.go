@@ -13,8 +13,8 @@ type MessageKind uint8
 const (
 	KindProbe MessageKind = 1 + iota
 	KindIdentity
-	KindAsk
-	KindAskYes
+	KindPreVote
+	KindPreVoteGranted
 	KindPrepare
 	KindPromise
 	KindBehind
@@ -27,7 +27,7 @@ const (
 	KindFetch
 	KindEntries
 	KindRelease
-	KindStandNow
+	KindTimeoutNow
 	KindSnapshotOffer
 	KindSnapshotFetch
 	KindSnapshotChunk
@@ -54,30 +54,30 @@ type (
 	// Probe asks for the addressee's Identity. Only Probe, Identity, Report, Fetch, Entries and the
 	// Snapshot messages pass between nodes that don't share a membership yet. ProcessID tells the
 	// sender's process from those before it.
-	Probe struct{ Life uint64 }
+	Probe struct{ ProcessID uint64 }
 
 	// Identity describes the sender: blank, with a hash of the voter list in its configuration; or a
 	// holder of a genesis, with the first voters that it knows to have adopted it. In answer to a
 	// Probe it repeats the ProcessID, and says what the prober has acknowledged to it: see
 	// amnesia.go.
 	Identity struct {
-		Blank   bool
-		Voters  uint64
-		Genesis *Genesis
-		Adopted SeatSet // by the seats that the genesis gives
-		Life    uint64
-		Acked   Acknowledged
-		AckedBy MemberID // under which the asker acknowledged it; 0: not said
+		Blank     bool
+		Voters    uint64
+		Genesis   *Genesis
+		Adopted   SeatSet // by the seats that the genesis gives
+		ProcessID uint64
+		Acked     Acknowledged
+		AckedBy   MemberID // under which the asker acknowledged it; 0: not said
 	}
 
-	// Ask asks, before any durable effect, whether the addressee would promise
+	// PreVote asks, before any durable effect, whether the addressee would promise
 	// ballot B to a candidate that holds everything below From.
-	Ask struct {
+	PreVote struct {
 		B    Ballot
 		From Instance
 	}
-	// AskYes says that it would promise now.
-	AskYes struct{ B Ballot }
+	// PreVoteGranted says that it would promise now.
+	PreVoteGranted struct{ B Ballot }
 
 	// Prepare is phase 1a for all instances from From on.
 	Prepare struct {
@@ -134,29 +134,29 @@ type (
 	// last instance that the master has proposed. Digests are the newest of the master's state
 	// machine, each with the voters known to agree.
 	Heartbeat struct {
-		B      Ballot
-		Round  uint64
-		Period time.Duration
-		First  Instance
-		Commit Instance
-		Last   Instance
-		Marks  []MarkReport
+		B       Ballot
+		Round   uint64
+		Period  time.Duration
+		First   Instance
+		Commit  Instance
+		Last    Instance
+		Digests []DigestReport
 	}
 	// HeartbeatReply answers one round. Last (held in ballot B, maybe not durable) and Commit are
 	// hints for retransmission; Granted is binding. Ready says that the sender could lead;
 	// WantsToLead, that it is also preferred, and stable; Lags, that it hears of chosen entries and
 	// gets none.
 	HeartbeatReply struct {
-		B        Ballot
-		Round    uint64
-		Granted  bool
-		Promised Ballot
-		Last     Instance
-		Commit   Instance
-		Fit      bool
-		Wants    bool
-		Lags     bool
-		Marks    []Mark
+		B           Ballot
+		Round       uint64
+		Granted     bool
+		Promised    Ballot
+		Last        Instance
+		Commit      Instance
+		Ready       bool
+		WantsToLead bool
+		Lags        bool
+		Digests     []Digest
 	}
 
 	// Fetch asks any node for chosen entries from From on.
@@ -170,9 +170,9 @@ type (
 	// Release ends the grants of ballot B, whose master has stepped down from it
 	// for good (handover.go). An acceptor drops a grant only if it is exactly B's.
 	Release struct{ B Ballot }
-	// StandNow tells the successor of a hand-over to campaign at once; Commit is what
+	// TimeoutNow tells the successor of a hand-over to campaign at once; Commit is what
 	// the master of B knew chosen when it stepped down.
-	StandNow struct {
+	TimeoutNow struct {
 		B      Ballot
 		Commit Instance
 	}
@@ -185,13 +185,13 @@ type (
 		Damaged bool     // its log is damaged, so it could not vote yet
 		MayLead bool     // by its own configuration
 		Address string
-		Marks   []Mark
+		Digests []Digest
 	}
 
 	// ReportReply is a master's answer: its commit index, and digests that a majority agrees on.
 	ReportReply struct {
-		Commit Instance
-		Marks  []Mark
+		Commit  Instance
+		Digests []Digest
 	}
 
 	// SnapshotOffer answers a Fetch of what the sender's log holds no more: it has
@@ -242,10 +242,10 @@ func (*Probe) Kind() MessageKind { return KindProbe }
 func (*Identity) Kind() MessageKind { return KindIdentity }
 
 // Kind implements Message.
-func (*Ask) Kind() MessageKind { return KindAsk }
+func (*PreVote) Kind() MessageKind { return KindPreVote }
 
 // Kind implements Message.
-func (*AskYes) Kind() MessageKind { return KindAskYes }
+func (*PreVoteGranted) Kind() MessageKind { return KindPreVoteGranted }
 
 // Kind implements Message.
 func (*Prepare) Kind() MessageKind { return KindPrepare }
@@ -284,7 +284,7 @@ func (*Entries) Kind() MessageKind { return KindEntries }
 func (*Release) Kind() MessageKind { return KindRelease }
 
 // Kind implements Message.
-func (*StandNow) Kind() MessageKind { return KindStandNow }
+func (*TimeoutNow) Kind() MessageKind { return KindTimeoutNow }
 
 // Kind implements Message.
 func (*Report) Kind() MessageKind { return KindReport }

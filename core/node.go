@@ -27,13 +27,13 @@ type Node struct {
 
 	log      logTracker
 	effects  Effects
-	now      Instant
+	now      Time
 	refusals map[string]uint64 // refused foreign input by reason; only printed
 }
 
 // New restores a node from what its TLog gave back. now is the start of the
 // process on its clock; the restart quarantine counts from it.
-func New(cfg Config, r Restored, now Instant) (*Node, error) {
+func New(cfg Config, r Restored, now Time) (*Node, error) {
 	cfg.Alpha = cmp.Or(cfg.Alpha, DefaultAlpha)
 	cfg.FlightBytes = cmp.Or(cfg.FlightBytes, MaxFlightBytes)
 	if err := cfg.Validate(); err != nil {
@@ -76,7 +76,7 @@ func (n *Node) restingRole() Role {
 // Step takes one input at the time now, which the host sampled after it took
 // the input from its queue, and returns what to do. The Effects are valid until
 // the next Step.
-func (n *Node) Step(now Instant, in Input) *Effects {
+func (n *Node) Step(now Time, in Input) *Effects {
 	if now < n.now {
 		assertf("time went back from %d to %d", n.now, now)
 	}
@@ -119,8 +119,8 @@ func (n *Node) onAdmin(in Input) {
 		if (Member{Name: in.Name}).wellFormed() {
 			n.meet(in.Name)
 		}
-	case Marks:
-		n.onDigests(in.Marks)
+	case Digests:
+		n.onDigests(in.Digests)
 	case Installing:
 		n.onInstalling(in.On)
 	case Installed:
@@ -181,7 +181,7 @@ func (n *Node) onTimers() {
 }
 
 // carriedWake is when the carried requests fail; Never if there are none, or this node leads again.
-func (n *Node) carriedWake() Instant {
+func (n *Node) carriedWake() Time {
 	if len(n.proposer.carried) == 0 || n.proposer.role == RoleMaster {
 		return Never
 	}
@@ -189,7 +189,7 @@ func (n *Node) carriedWake() Instant {
 }
 
 // nextWake is the earliest timer that is still to come.
-func (n *Node) nextWake() Instant {
+func (n *Node) nextWake() Time {
 	wake := min(n.identity.probeAt, n.learner.fetchDeadline, n.reportWake(), n.carriedWake())
 	switch n.proposer.role {
 	case RoleBlank, RoleLearner:

@@ -33,7 +33,7 @@ const (
 // poll is a round of heartbeats that began after an order came. An older answer would count a
 // voter that has just failed, and the order could leave no quorum.
 type poll struct {
-	since  Instant // 0: none
+	since  Time // 0: none
 	commit Instance
 }
 
@@ -51,7 +51,7 @@ func refused(format string, args ...any) Outcome {
 func pending(reason string) Outcome { return Outcome{Reason: ReasonPending, Text: reason} }
 
 func (n *Node) onChangeMembers(in ChangeMembers) {
-	n.answerOperator(in.Ticket, n.advanceOrder(in.Order))
+	n.answerOperator(in.RequestID, n.advanceOrder(in.Order))
 }
 
 // advanceOrder takes the next step towards an order. Only a master that serves answers for the membership:
@@ -108,7 +108,7 @@ func (n *Node) remove(o Order) Outcome {
 	case m.Joining != "":
 		return n.refusedOneAtATime()
 	}
-	m.Change = Change{Out: name}
+	m.Change = Change{Removed: name}
 	return n.proposeOrderIfViable(o, m, m.Change)
 }
 
@@ -160,7 +160,7 @@ func (n *Node) addLearner(o Order) Outcome {
 		return n.proposeOrder(m)
 	}
 	m.Joining, m.Replaces = name, o.Old
-	return n.proposeOrderIfViable(o, m, Change{Out: o.Old, In: *m.Find(name)})
+	return n.proposeOrderIfViable(o, m, Change{Removed: o.Old, Added: *m.Find(name)})
 }
 
 // whyCannotAdd says why m, which lists a new member that may replace old, is not allowed; "" if it
@@ -214,7 +214,7 @@ func (n *Node) proposeOrderIfViable(o Order, m Membership, c Change) Outcome {
 
 // answering returns this master and the voters that have granted a round which left at since or
 // later, and that hold an instance, to within a window.
-func (n *Node) answering(since Instant, holding Instance) SeatSet {
+func (n *Node) answering(since Time, holding Instance) SeatSet {
 	seats := SeatSet(0).With(n.cfg.Self)
 	for _, seat := range n.identity.otherVoters {
 		if p := &n.proposer.progress[seat]; p.grantedAt != 0 && p.grantedAt >= since && p.match+n.alpha() >= holding {
@@ -228,11 +228,11 @@ func (n *Node) answering(since Instant, holding Instance) SeatSet {
 // voters and the one that enters are up; "" if it could.
 func (n *Node) whyUnviable(c Change, up SeatSet) string {
 	after := n.members.withChange(c)
-	live := slices.DeleteFunc(slices.Clone(after.Voters), func(v Member) bool { return v.Name != c.In.Name && !up.Has(n.SeatOf(v.Name)) })
+	live := slices.DeleteFunc(slices.Clone(after.Voters), func(v Member) bool { return v.Name != c.Added.Name && !up.Has(n.SeatOf(v.Name)) })
 	down := namesOf(slices.DeleteFunc(slices.Clone(n.members.Voters), func(v Member) bool { return up.Has(n.SeatOf(v.Name)) }))
 	switch {
 	case len(after.Voters) == 0:
-		return fmt.Sprintf("%s is the last voter: arakoon member replace %[1]s NEW moves the cluster to another node", c.Out)
+		return fmt.Sprintf("%s is the last voter: arakoon member replace %[1]s NEW moves the cluster to another node", c.Removed)
 	case len(after.Voters) > max(MaxVoters, len(n.members.Voters)):
 		return fmt.Sprintf("a cluster has at most %d voters: arakoon member replace, or arakoon member add --learner", MaxVoters)
 	case !n.electorate().Met(up):
@@ -254,7 +254,7 @@ func (n *Node) whyUnviable(c Change, up SeatSet) string {
 // said that it could lead: its own file may forbid what the log allows.
 func (n *Node) whyUnviableNow(c Change, up SeatSet) string {
 	ready := func(seat Seat) bool { return up.Has(seat) && n.proposer.progress[seat].ready }
-	led := c.Out != n.NameOf(n.cfg.Self) || c.In.Name != "" && n.mayLead(c.In) || slices.ContainsFunc(n.identity.otherVoters, ready)
+	led := c.Removed != n.NameOf(n.cfg.Self) || c.Added.Name != "" && n.mayLead(c.Added) || slices.ContainsFunc(n.identity.otherVoters, ready)
 	if reason := n.whyUnviable(c, up); reason != "" || led {
 		return reason
 	}

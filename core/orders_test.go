@@ -89,7 +89,7 @@ func TestMembers_ALearnerCountsOnlyOncePromoted(t *testing.T) {
 
 func TestMembers_AWaiverEndsWithItsDatacentre(t *testing.T) {
 	c := founded(t, "a@x b@x c@y")
-	c.step(c.elect(), Waive{Datacentre: "y", Waived: true, Ticket: 1})
+	c.step(c.elect(), Waive{Datacentre: "y", Waived: true, RequestID: 1})
 	c.run(testLease)
 	c.crash(2)
 	c.boot("d", "a@x d@z")

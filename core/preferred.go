@@ -47,7 +47,7 @@ func (n *Node) eligibleToLead() bool {
 
 // readiness is what a follower knows about its own readiness to lead.
 type readiness struct {
-	readySince Instant // since when it has been ready without a break; Never: it isn't ready
+	readySince Time // since when it has been ready without a break; Never: it isn't ready
 	// declined says that an operator took mastership from this node. Even if preferred, it doesn't
 	// ask for it until it has led again or is restarted.
 	declined bool

@@ -23,8 +23,8 @@ func (s *solo) beat(d time.Duration, commit Instance) bool {
 	s.hear(1, &Heartbeat{B: b1, Round: 2, Period: testLease, First: 1, Commit: commit, Last: commit})
 	reply := sent[*HeartbeatReply](s.eff.Send)
 	require.NotNil(s.t, reply)
-	require.True(s.t, reply.Fit || !reply.Wants, "who wishes to lead must be fit")
-	return reply.Wants
+	require.True(s.t, reply.Ready || !reply.WantsToLead, "who wishes to lead must be fit")
+	return reply.WantsToLead
 }
 
 func TestWantsToLead_OnlyAfterTwoPeriodsOfBeingReady(t *testing.T) {
@@ -86,7 +86,7 @@ func TestWantsToLead_OnlyIfPreferred(t *testing.T) {
 func (s *solo) wish() {
 	b := s.n.Ballot()
 	s.hear(1, &HeartbeatReply{B: b, Round: s.n.lease.round, Granted: true, Promised: b, Last: s.n.Last(),
-		Commit: s.n.Commit(), Fit: true, Wants: true})
+		Commit: s.n.Commit(), Ready: true, WantsToLead: true})
 }
 
 func TestWantsToLead_IsGrantedByAMasterThatIsNotPreferredItself(t *testing.T) {
@@ -103,7 +103,7 @@ func TestWantsToLead_IsGrantedByAMasterThatIsNotPreferredItself(t *testing.T) {
 			s := newSolo(t, Restored{}).serve()
 			s.n.cfg.Preferred = c.preferred
 			s.wish()
-			require.Equal(t, c.granted, sent[*StandNow](s.eff.Send) != nil)
+			require.Equal(t, c.granted, sent[*TimeoutNow](s.eff.Send) != nil)
 			require.Empty(t, s.eff.Outcomes, "nobody asked for an answer")
 		})
 	}
@@ -112,7 +112,7 @@ func TestWantsToLead_IsGrantedByAMasterThatIsNotPreferredItself(t *testing.T) {
 func TestWantsToLead_ThatCameToNothingIsNotGrantedAgainAtOnce(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	s.n.cfg.Preferred = 0b010
-	s.step(Propose{Ticket: 1, Value: val("x")}) // never accepted by n1 nor n2
+	s.step(Propose{RequestID: 1, Value: val("x")}) // never accepted by n1 nor n2
 	s.wish()
 	require.True(t, s.n.proposer.handOver.active)
 	for range 10 {

@@ -16,12 +16,12 @@ type proposer struct {
 	backlog  []Entry    // still to be proposed: what promises reported, then the barrier
 	pace     pace
 	// noticeAt is when the commit index goes out alone if nothing carries it.
-	noticeAt Instant
+	noticeAt Time
 
 	// carried are proposals of a ballot that this node left to campaign in a higher one. Their
 	// clients wait for the new barrier, or until carriedUntil (stepdown.go).
 	carried      []Proposed
-	carriedUntil Instant
+	carriedUntil Time
 
 	bump ballotBump
 
@@ -33,8 +33,8 @@ type proposer struct {
 // proposal is one instance in flight.
 type proposal struct {
 	votes      SeatSet // the voters that hold it durably in this ballot
-	requestID  Ticket
-	proposedAt Instant
+	requestID  RequestID
+	proposedAt Time
 }
 
 func (p *proposer) check(commit Instance) {
@@ -49,9 +49,9 @@ func (p *proposer) check(commit Instance) {
 	}
 }
 
-// Room says how many values may be proposed now: 0 unless this node is a master
+// FreeSlots says how many values may be proposed now: 0 unless this node is a master
 // past its barrier, not about to hand over or change voters, with less than a window in flight.
-func (n *Node) Room() int {
+func (n *Node) FreeSlots() int {
 	if !n.admitsValues() {
 		return 0
 	}
@@ -82,17 +82,17 @@ func (n *Node) Fits(bytes int) bool {
 
 // onPropose proposes a client's value in the next instance (spec: Propose).
 func (n *Node) onPropose(in Propose) {
-	if n.Room() == 0 || !n.Fits(len(in.Value)) {
-		n.effects.Failed = append(n.effects.Failed, Failure{in.Ticket, NotMaster})
+	if n.FreeSlots() == 0 || !n.Fits(len(in.Value)) {
+		n.effects.Failed = append(n.effects.Failed, Failure{in.RequestID, NotMaster})
 		return
 	}
-	i := n.proposeNext(in.Value, in.Ticket)
+	i := n.proposeNext(in.Value, in.RequestID)
 	n.broadcast(&Accept{B: n.proposer.ballot, First: n.proposer.first, Commit: n.learner.commit, From: i, Values: []Value{in.Value}})
 	n.proposer.noticeAt = Never
 }
 
 // proposeNext accepts v for the next instance on this node; the caller sends it.
-func (n *Node) proposeNext(v Value, id Ticket) Instance {
+func (n *Node) proposeNext(v Value, id RequestID) Instance {
 	i := n.nextInstance()
 	if i > n.proposable() {
 		assertf("proposing instance %d, with voters that are known through %d", i, n.proposable())
@@ -105,13 +105,13 @@ func (n *Node) proposeNext(v Value, id Ticket) Instance {
 	if id != 0 {
 		n.effects.Proposed = append(n.effects.Proposed, Proposed{id, n.proposer.ballot, i})
 	}
-	n.trace(Event{Action: ActPropose, Ballot: n.proposer.ballot, Instance: i, Digest: v.Digest()})
+	n.trace(Event{Action: ActPropose, Ballot: n.proposer.ballot, Instance: i, ValueHash: v.Hash()})
 	return i
 }
 
 // onFreeze proposes a freeze point, alone in its instance.
 func (n *Node) onFreeze() {
-	if n.Room() > 0 {
+	if n.FreeSlots() > 0 {
 		n.proposeFreeze()
 	}
 }
@@ -170,11 +170,11 @@ func (n *Node) sendProposed(from Instance, values []Value) {
 
 // reclaimRequest returns the request id of the carried proposal that an entry holds, 0 if there is
 // none. It goes by the ballot: another client's value may have the same bytes.
-func (n *Node) reclaimRequest(e Entry) Ticket {
+func (n *Node) reclaimRequest(e Entry) RequestID {
 	for k, c := range n.proposer.carried {
 		if c.Instance == e.Instance && c.Ballot == e.Ballot {
 			n.proposer.carried = slices.Delete(n.proposer.carried, k, k+1)
-			return c.Ticket
+			return c.RequestID
 		}
 	}
 	return 0
@@ -246,7 +246,7 @@ func (n *Node) sendCommitNotice() {
 // resend sends a peer the proposals above match that are older than the heartbeat it answered, which
 // left at asOf: at most a window. If the peer has them all and its vote is missing, it is asked to
 // vote again.
-func (n *Node) resend(to Seat, match Instance, asOf Instant) {
+func (n *Node) resend(to Seat, match Instance, asOf Time) {
 	from := max(match, n.learner.commit) + 1
 	base := n.learner.commit + 1
 	m := &Accept{B: n.proposer.ballot, First: n.proposer.first, Commit: n.learner.commit, From: from}
@@ -264,7 +264,7 @@ func (n *Node) resend(to Seat, match Instance, asOf Instant) {
 // lacksVote reports whether a peer has not voted for the oldest proposal, which was sent
 // before asOf. If it holds that, its vote is still on its way or was lost: an Accept without
 // values has it repeated.
-func (n *Node) lacksVote(seat Seat, asOf Instant) bool {
+func (n *Node) lacksVote(seat Seat, asOf Time) bool {
 	return len(n.proposer.inFlight) > 0 && n.proposer.inFlight[0].proposedAt < asOf && !n.proposer.inFlight[0].votes.Has(seat)
 }
 
@@ -306,7 +306,7 @@ func (n *Node) leaveBallot() {
 // failCarried tells the clients that waited for a higher ballot that none came.
 func (n *Node) failCarried() {
 	for _, c := range n.proposer.carried {
-		n.effects.Failed = append(n.effects.Failed, Failure{c.Ticket, OutcomeUnknown})
+		n.effects.Failed = append(n.effects.Failed, Failure{c.RequestID, OutcomeUnknown})
 	}
 	n.proposer.carried = n.proposer.carried[:0]
 }

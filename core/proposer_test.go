@@ -35,11 +35,11 @@ func TestMaster_LeavesItsBallotWhoeverTellsThatMoreIsChosen(t *testing.T) {
 // Its clients wait for the next ballot's barrier, or for one lease period.
 func TestMaster_ThatLeavesForAHigherBallotAnswersItsClientsInTime(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
-	s.step(Propose{Ticket: 7, Value: val("x")})
+	s.step(Propose{RequestID: 7, Value: val("x")})
 	require.Equal(t, []Proposed{{7, s.n.Ballot(), 2}}, s.eff.Proposed)
 	s.hear(2, &Chosen{B: s.n.Ballot(), Commit: 9})
 	require.Empty(t, s.eff.Failed)
-	require.True(t, s.n.Waits(), "for a higher ballot")
+	require.True(t, s.n.AcceptsRequests(), "for a higher ballot")
 	end := s.now.Add(testLease)
 	for s.now < end-2000 {
 		s.now = max(s.now, min(s.eff.Wake, end-1000)-1000)
@@ -57,11 +57,11 @@ func TestMaster_ThatCampaignsInAHigherBallotKnowsItsClientsValueByTheBallot(t *t
 	for _, others := range []bool{false, true} {
 		s := newSolo(t, Restored{}).reign()
 		first, between := s.n.Ballot(), Ballot{Round: s.n.Ballot().Round + 1, Member: 3}
-		s.step(Propose{Ticket: 7, Value: val("lock")})
+		s.step(Propose{RequestID: 7, Value: val("lock")})
 		s.hear(2, &Nack{B: first, Reason: RefusedPromised, Promised: between})
 		s.wait(testLease * 2 / 5)
-		ask := sent[*Ask](s.eff.Send)
-		s.hear(1, &AskYes{B: ask.B})
+		ask := sent[*PreVote](s.eff.Send)
+		s.hear(1, &PreVoteGranted{B: ask.B})
 		s.synced()
 		reported := Entry{2, first, val("lock")}
 		if others {
@@ -81,7 +81,7 @@ func TestMaster_ThatCampaignsInAHigherBallotKnowsItsClientsValueByTheBallot(t *t
 // What a snapshot covers is applied by nobody here.
 func TestMaster_WhoseStateBecomesASnapshotAnswersTheClientsThatItLeft(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
-	s.step(Propose{Ticket: 7, Value: val("x")})
+	s.step(Propose{RequestID: 7, Value: val("x")})
 	s.hear(2, &Chosen{B: s.n.Ballot(), Commit: 900})
 	s.step(Installing{On: true})
 	require.Empty(t, s.eff.Failed)
@@ -91,24 +91,24 @@ func TestMaster_WhoseStateBecomesASnapshotAnswersTheClientsThatItLeft(t *testing
 
 func TestFreeSlots_OnlyAMasterHasThemAndAtMostAWindow(t *testing.T) {
 	s := newSolo(t, Restored{})
-	require.Zero(t, s.n.Room())
-	s.step(Propose{Ticket: 7, Value: val("x")})
+	require.Zero(t, s.n.FreeSlots())
+	s.step(Propose{RequestID: 7, Value: val("x")})
 	require.Equal(t, []Failure{{7, NotMaster}}, s.eff.Failed)
 	s.reign()
-	window := s.n.Room()
+	window := s.n.FreeSlots()
 	require.Equal(t, s.n.proposer.pace.window(), window)
 	for k := range window {
-		require.Equal(t, window-k, s.n.Room())
-		s.step(Propose{Ticket: 7, Value: val("x")})
+		require.Equal(t, window-k, s.n.FreeSlots())
+		s.step(Propose{RequestID: 7, Value: val("x")})
 		require.Empty(t, s.eff.Failed)
 	}
-	require.Zero(t, s.n.Room())
+	require.Zero(t, s.n.FreeSlots())
 
 	g := soloGenesis()
 	g.Alpha = 1
 	n, err := New(soloConfig(), Restored{Genesis: g, Adopted: 0b111}, 1000)
 	require.NoError(t, err)
-	require.Equal(t, 1, (&solo{t: t, n: n, now: 1000, g: g}).reign().n.Room(), "no more than the cluster's window")
+	require.Equal(t, 1, (&solo{t: t, n: n, now: 1000, g: g}).reign().n.FreeSlots(), "no more than the cluster's window")
 }
 
 // A commit index rides on the next message, or goes alone after a while, once.
@@ -116,7 +116,7 @@ func TestCommitNotice_GoesAloneOnceIfNothingCarriesIt(t *testing.T) {
 	for _, carried := range []bool{false, true} {
 		s := newSolo(t, Restored{}).reign()
 		if carried {
-			s.step(Propose{Ticket: 1, Value: val("x")})
+			s.step(Propose{RequestID: 1, Value: val("x")})
 		}
 		notices := 0
 		for range 4 {
@@ -135,10 +135,10 @@ func TestCommitNotice_GoesAloneOnceIfNothingCarriesIt(t *testing.T) {
 func TestHeartbeat_ResendsNothingThatLeftAfterIt(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	b := s.n.Ballot()
-	s.step(Propose{Ticket: 1, Value: val("before")})
+	s.step(Propose{RequestID: 1, Value: val("before")})
 	s.wait(testLease / 5)
 	round := sent[*Heartbeat](s.eff.Send).Round
-	s.step(Propose{Ticket: 2, Value: val("after")})
+	s.step(Propose{RequestID: 2, Value: val("after")})
 	s.hear(2, &HeartbeatReply{B: b, Round: round, Promised: b, Last: 1, Commit: 1})
 	require.Equal(t, &Accept{B: b, First: 1, Commit: 1, From: 2, Values: []Value{val("before")}}, sent[*Accept](s.eff.Send))
 }
@@ -181,12 +181,12 @@ func TestRebuild_ACandidateGivesUp(t *testing.T) {
 // A master that steps down answers every client at once: the outcome is unknown.
 func TestMaster_ThatStepsDownFailsItsClientsOnce(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
-	s.step(Propose{Ticket: 7, Value: val("x")})
+	s.step(Propose{RequestID: 7, Value: val("x")})
 	s.step(Freeze{}) // nobody waits for it
 	s.step(DropMaster{})
 	require.Equal(t, []Failure{{7, OutcomeUnknown}}, s.eff.Failed)
 	require.Equal(t, NoSeat, s.n.Master())
-	require.False(t, s.n.Waits())
+	require.False(t, s.n.AcceptsRequests())
 	require.Zero(t, s.n.InFlight())
 	s.wait(2 * testLease)
 	require.Empty(t, s.eff.Failed)
@@ -195,11 +195,11 @@ func TestMaster_ThatStepsDownFailsItsClientsOnce(t *testing.T) {
 // A voter can't have more of this ballot than was proposed; what it says beyond is void.
 func TestMaster_AVoteBeyondWhatIsProposedIsForTheRest(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
-	s.step(Propose{Ticket: 7, Value: val("x")})
+	s.step(Propose{RequestID: 7, Value: val("x")})
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 99, Commit: 0})
 	require.Equal(t, Instance(2), s.n.Commit())
-	s.step(Propose{Ticket: 8, Value: val("y")})
+	s.step(Propose{RequestID: 8, Value: val("y")})
 	s.synced()
 	require.Equal(t, Instance(2), s.n.Commit())
 }

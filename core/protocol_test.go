@@ -10,7 +10,7 @@ import (
 func TestFirstBoot_ThreeBlankNodesFoundOneClusterAndElect(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()
-	require.LessOrEqual(t, c.now, Instant(2*time.Second))
+	require.LessOrEqual(t, c.now, Time(2*time.Second))
 	c.propose(m, "a")
 	c.until("everybody applies", time.Second, c.settled(2))
 	for _, h := range c.hosts {

@@ -104,8 +104,8 @@ func TestValue_ForeignBytesAreNoValue(t *testing.T) {
 // A count or a length of a message is judged before anything is made for it.
 func TestEnvelope_CountsBeyondTheLimitAreRefused(t *testing.T) {
 	for name, msg := range map[string]Message{ // every case stands alone
-		"marks":   &HeartbeatReply{Marks: make([]Mark, maxDigests+1)},
-		"reports": &Heartbeat{Period: time.Second, Marks: make([]MarkReport, maxDigests+1)},
+		"marks":   &HeartbeatReply{Digests: make([]Digest, maxDigests+1)},
+		"reports": &Heartbeat{Period: time.Second, Digests: make([]DigestReport, maxDigests+1)},
 		"value":   &Accept{First: 1, Values: []Value{make(Value, MaxValueBytes+1)}},
 	} {
 		env := Envelope{Msg: msg}
@@ -152,7 +152,7 @@ func TestGenesis_NoneWithoutAMajorityWhateverTheOperatorWaives(t *testing.T) {
 // found a cluster with it; it joins the one that is meant, and no other.
 func TestGenesis_ANodeOfAnExistingClusterFoundsNone(t *testing.T) {
 	cfg := soloConfig()
-	cfg.NewCluster, cfg.Alpha, cfg.Existing = Incarnation{7}, DefaultAlpha, soloGenesis().Cluster.String()
+	cfg.NewCluster, cfg.Alpha, cfg.ClusterIncarnation = Incarnation{7}, DefaultAlpha, soloGenesis().Cluster.String()
 	hear := func(m *Identity) *Node {
 		n, err := New(cfg, Restored{}, 1000)
 		require.NoError(t, err)

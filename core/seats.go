@@ -82,7 +82,7 @@ func (n *Node) freeSeat() Seat {
 // seatMembers acts on the membership that the setting has, or else the genesis: every member
 // gets a seat, and the quorums are counted anew.
 func (n *Node) seatMembers() {
-	if n.members.Membership = n.locality.setting.Members; n.members.At == 0 {
+	if n.members.Membership = n.locality.setting.Members; n.members.Instance == 0 {
 		n.members.Membership = n.identity.genesis.Membership()
 	}
 	n.identity.member, n.identity.voters, n.identity.otherVoters, n.members.witnesses = 0, 0, nil, 0

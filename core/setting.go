@@ -10,10 +10,10 @@ import (
 // the locality rule leaves out (locality.go), the members (membership.go), and the version that the cluster was raised to
 // (version.go). The zero Setting leaves none out, and raises nothing.
 type Setting struct {
-	At      Instance // of the newest entry in it
-	Waived  []string // datacentres, ascending
-	Version byte     // 0: that with which the cluster began
-	Since   Instance // of the entry that brought Version
+	Instance Instance // of the newest entry in it
+	Waived   []string // datacentres, ascending
+	Version  byte     // 0: that with which the cluster began
+	Since    Instance // of the entry that brought Version
 	// Provisional are those of Waived that a master waived for a lost disk: they count again
 	// with their next voter.
 	Provisional []string
@@ -44,10 +44,10 @@ const (
 // Has reports whether the setting waives a datacentre.
 func (s Setting) Has(datacentre string) bool { return slices.Contains(s.Waived, datacentre) }
 
-// After returns what s comes to with the waiver that stands in instance i. One that s
+// WithWaiver returns what s comes to with the waiver that stands in instance i. One that s
 // has in it already changes nothing.
-func (s Setting) After(i Instance, w Waiver) Setting {
-	if i <= s.At {
+func (s Setting) WithWaiver(i Instance, w Waiver) Setting {
+	if i <= s.Instance {
 		return s
 	}
 	s = s.reaching(i)
@@ -84,7 +84,7 @@ func (s Setting) InForce(i Instance) Setting {
 	s.Members = s.Members.withChange(c)
 	for _, dc := range s.Waived {
 		gone := !slices.Contains(s.Members.Datacentres(), dc)
-		if gone || dc == c.In.Datacentre && slices.Contains(s.Provisional, dc) {
+		if gone || dc == c.Added.Datacentre && slices.Contains(s.Provisional, dc) {
 			s.Waived, s.Provisional = withName(s.Waived, dc, false), withName(s.Provisional, dc, false)
 		}
 	}
@@ -94,18 +94,18 @@ func (s Setting) InForce(i Instance) Setting {
 // reaching returns s as the entry in instance i finds it.
 func (s Setting) reaching(i Instance) Setting {
 	s = s.InForce(i)
-	s.At = i
+	s.Instance = i
 	return s
 }
 
 // withMembers returns what s comes to with a membership that stands in instance i. That is void
 // unless it was made from the one in force: so there is one change at a time.
 func (s Setting) withMembers(i, base Instance, m Membership) Setting {
-	if i <= s.At {
+	if i <= s.Instance {
 		return s
 	}
 	s = s.reaching(i)
-	if old := s.Members; base == old.At && old.Change.From == 0 && m.Epoch == old.Epoch && m.At == i {
+	if old := s.Members; base == old.Instance && old.Change.From == 0 && m.Epoch == old.Epoch && m.Instance == i {
 		s.Members = m
 	}
 	return s
@@ -114,7 +114,7 @@ func (s Setting) withMembers(i, base Instance, m Membership) Setting {
 // Raised returns what s comes to with the version that stands in instance i. None takes a
 // higher one back.
 func (s Setting) Raised(i Instance, version byte) Setting {
-	if i <= s.At {
+	if i <= s.Instance {
 		return s
 	}
 	s = s.reaching(i)
@@ -144,7 +144,7 @@ func (s Setting) with(i Instance, v Value) (Setting, error) {
 	if err != nil {
 		return s, err
 	}
-	return s.After(i, w), nil
+	return s.WithWaiver(i, w), nil
 }
 
 // String prints the setting, as status and logs show it.
@@ -156,10 +156,10 @@ func (s Setting) String() string {
 	if s.Version != 0 {
 		waived += fmt.Sprintf(", version %d since instance %d", s.Version, s.Since)
 	}
-	if s.Members.At != 0 {
+	if s.Members.Instance != 0 {
 		waived += ", " + s.Members.String()
 	}
-	return fmt.Sprintf("waived %s, as of instance %d", waived, s.At)
+	return fmt.Sprintf("waived %s, as of instance %d", waived, s.Instance)
 }
 
 // String prints the waiver as a command.
@@ -181,16 +181,16 @@ func EncodeSetting(dst []byte, s Setting) []byte {
 	if dst = append(dst, version); version > 1 {
 		dst = appendUint64(append(dst, s.Version), uint64(s.Since))
 	}
-	dst = append(appendUint64(dst, uint64(s.At)), byte(len(s.Waived)))
+	dst = append(appendUint64(dst, uint64(s.Instance)), byte(len(s.Waived)))
 	for _, dc := range s.Waived {
 		if dst = appendString(dst, dc); version > 2 {
 			dst = appendBool(dst, slices.Contains(s.Provisional, dc))
 		}
 	}
 	if version > 2 {
-		dst = appendBool(dst, s.Members.At != 0)
+		dst = appendBool(dst, s.Members.Instance != 0)
 	}
-	if s.Members.At != 0 {
+	if s.Members.Instance != 0 {
 		dst = appendMembership(dst, &s.Members)
 	}
 	return dst
@@ -198,7 +198,7 @@ func EncodeSetting(dst []byte, s Setting) []byte {
 
 func (s Setting) encoding() byte {
 	switch {
-	case s.Members.At != 0 || len(s.Provisional) > 0:
+	case s.Members.Instance != 0 || len(s.Provisional) > 0:
 		return 3
 	case s.Version != 0:
 		return 2
@@ -225,7 +225,7 @@ func DecodeSetting(b []byte) (Setting, error) {
 	case version == 0 || version > settingVersion || s.Version == 1:
 		return Setting{}, fmt.Errorf("core: setting of version %d in a cluster of version %d", version, s.Version)
 	}
-	s.At = d.instance()
+	s.Instance = d.instance()
 	for range d.U8() {
 		dc := d.Text()
 		if s.Waived = append(s.Waived, dc); version > 2 && d.Bool() {
@@ -235,8 +235,8 @@ func DecodeSetting(b []byte) (Setting, error) {
 	if version > 2 && d.Bool() {
 		s.Members = d.membership()
 	}
-	if !d.Done() || version != s.encoding() || s.Members.At > s.At ||
-		s.At == 0 || s.Since > s.At || s.Version != 0 && s.Since == 0 || !strictlyAscending(s.Waived) {
+	if !d.Done() || version != s.encoding() || s.Members.Instance > s.Instance ||
+		s.Instance == 0 || s.Since > s.Instance || s.Version != 0 && s.Since == 0 || !strictlyAscending(s.Waived) {
 		return Setting{}, fmt.Errorf("core: malformed locality setting of %d bytes", len(b))
 	}
 	return s, nil
@@ -256,7 +256,7 @@ func strictlyAscending(names []string) bool {
 func NewestSetting(a, b []byte) []byte {
 	sa, errA := DecodeSetting(a)
 	sb, errB := DecodeSetting(b)
-	if errA != nil || errB == nil && sb.At > sa.At {
+	if errA != nil || errB == nil && sb.Instance > sa.Instance {
 		return b
 	}
 	return a

@@ -12,7 +12,7 @@ import (
 // link makes every way between two nodes one TCP connection of so many bytes a second, as
 // package realnet/peer has it: first in, first out, and what comes when 64 MiB wait is dropped.
 func (c *cluster) link(rate int) {
-	free := map[[2]Seat]Instant{}
+	free := map[[2]Seat]Time{}
 	takes := func(bytes int) time.Duration { return time.Duration(bytes) * time.Second / time.Duration(rate) }
 	c.delays = func(env *Envelope) []time.Duration {
 		way := [2]Seat{env.From, env.To}

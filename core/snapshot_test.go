@@ -117,8 +117,8 @@ func TestRebuild_VotesAndGrantsButNeitherCampaignsNorLeads(t *testing.T) {
 		s.wait(time.Minute)
 		require.Equal(t, RoleFollower, s.n.Role())
 	}
-	s.hear(2, &Ask{B: b2, From: 10})
-	require.NotNil(t, sent[*AskYes](s.eff.Send))
+	s.hear(2, &PreVote{B: b2, From: 10})
+	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send))
 	s.step(Installed{Through: 7})
 	require.Equal(t, Instance(7), s.n.Applied())
 	require.Equal(t, Instance(9), s.n.Commit(), "what is chosen stays chosen")

@@ -46,9 +46,9 @@ type StateMachine interface {
 	// Dirty says that something was applied since the last freeze point. Not during
 	// Apply.
 	Dirty() bool
-	// Frozen returns the instance of the immutable memtable, which waits to be written or is being
+	// Immutable returns the instance of the immutable memtable, which waits to be written or is being
 	// written; 0: there is none. Not during Apply.
-	Frozen() Instance
+	Immutable() Instance
 	// Freeze makes the memtable immutable, for a clean stop or an operator: it is no freeze point,
 	// and changes no digest. Not during Apply. False if there is an immutable one already, or both
 	// checkpoints are of the present state.
@@ -71,8 +71,8 @@ type StateMachine interface {
 	Checkpoints() (newest, older Instance)
 	// Installed says that the newest checkpoint came by a snapshot, not from the log.
 	Installed() bool
-	// Marks returns the digests that are new since the last call. Not during Apply.
-	Marks() []Mark
+	// Digests returns the digests that are new since the last call. Not during Apply.
+	Digests() []Digest
 
 	// Export reads the newest checkpoint for a peer; nil: there is none.
 	Export() Export

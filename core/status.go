@@ -29,9 +29,9 @@ func (n *Node) Last() Instance { return n.acceptor.last() }
 // InFlight returns how many instances a master has proposed and not yet chosen.
 func (n *Node) InFlight() int { return len(n.proposer.inFlight) }
 
-// Patience returns how long this node waits for its oldest proposal before it gives up as a
+// StallTimeout returns how long this node waits for its oldest proposal before it gives up as a
 // master: a lease period, and longer after elections that got nothing chosen.
-func (n *Node) Patience() time.Duration { return n.stallTimeout() }
+func (n *Node) StallTimeout() time.Duration { return n.stallTimeout() }
 
 // Voter reports whether this incarnation is a voter.
 func (n *Node) Voter() bool { return n.identity.member != 0 }
@@ -66,8 +66,8 @@ func (n *Node) Master() Seat {
 	}
 }
 
-// Heard returns the highest instance that anybody said is chosen.
-func (n *Node) Heard() Instance {
+// HeardCommit returns the highest instance that anybody said is chosen.
+func (n *Node) HeardCommit() Instance {
 	heard := n.learner.commit
 	for k := range n.learner.peers {
 		heard = max(heard, n.learner.peers[k].commit)
@@ -75,10 +75,10 @@ func (n *Node) Heard() Instance {
 	return heard
 }
 
-// Waits reports whether requests should be queued here, since they may be answered soon. That holds
+// AcceptsRequests reports whether requests should be queued here, since they may be answered soon. That holds
 // for a master, unless its last elections got nothing chosen; for a node that bumps its ballot while
 // clients wait; and for a master that campaigns to succeed itself after a boundary.
-func (n *Node) Waits() bool {
+func (n *Node) AcceptsRequests() bool {
 	return n.proposer.role == RoleMaster && n.election.failedElections == 0 || len(n.proposer.carried) > 0 && n.now < n.proposer.carriedUntil ||
 		n.proposer.role == RoleCandidate && n.proposer.ballot == n.members.resumedBallot
 }

@@ -11,8 +11,8 @@ import (
 
 // ballotBump is a master's wait before it raises its ballot over a promise it heard of.
 type ballotBump struct {
-	higherPromise Ballot  // the highest promise heard of; zero: none
-	dueAt         Instant // when the ballot is bumped, unless the owner of higherPromise is heard before
+	higherPromise Ballot // the highest promise heard of; zero: none
+	dueAt         Time   // when the ballot is bumped, unless the owner of higherPromise is heard before
 }
 
 // onHigherCommit handles a peer's commit index above this master's. The master leaves its ballot at
@@ -133,7 +133,7 @@ func (n *Node) tickMaster() {
 }
 
 // bumpWake is when the master bumps its ballot; Never if no promise is in its way.
-func (n *Node) bumpWake() Instant {
+func (n *Node) bumpWake() Time {
 	if n.proposer.bump.higherPromise.IsZero() {
 		return Never
 	}
@@ -141,7 +141,7 @@ func (n *Node) bumpWake() Instant {
 }
 
 // stallWake is when the oldest proposal has waited too long; Never if none is in flight.
-func (n *Node) stallWake() Instant {
+func (n *Node) stallWake() Time {
 	if len(n.proposer.inFlight) == 0 {
 		return Never
 	}
@@ -154,7 +154,7 @@ func (n *Node) stallTimeout() time.Duration {
 	return n.cfg.LeasePeriod << min(n.election.failedElections, maxTimeoutDoublings)
 }
 
-func (n *Node) masterWake() Instant {
+func (n *Node) masterWake() Time {
 	wake := min(n.lease.heartbeatAt, n.proposer.noticeAt, n.lease.stepDownAt, n.stallWake(), n.bumpWake())
 	if n.proposer.handOver.active {
 		wake = min(wake, n.proposer.handOver.deadline, n.proposer.handOver.heartbeatAt)
@@ -171,7 +171,7 @@ func (n *Node) masterWake() Instant {
 // lag says since when this node's commit index has been stuck below the master's.
 type lag struct {
 	commit Instance
-	since  Instant
+	since  Time
 }
 
 // These are in lease periods: how long a follower lags before it says so, and how soon a master
@@ -203,12 +203,12 @@ func (n *Node) Lags() bool {
 
 // lagBackoff keeps a master that stepped down for lagging followers from doing so again at once.
 type lagBackoff struct {
-	until Instant
+	until Time
 	wait  time.Duration
 }
 
-// Stays returns for how long this master stays although the others learn nothing from it.
-func (n *Node) Stays() time.Duration {
+// LagBackoff returns for how long this master stays although the others learn nothing from it.
+func (n *Node) LagBackoff() time.Duration {
 	if n.proposer.role != RoleMaster {
 		return 0
 	}

@@ -32,7 +32,7 @@ func TestTour_Election(t *testing.T) {
 		-> n1 n2  ask 5.1 from 1`)
 	// With a majority's yes it takes up a ballot of its own. Nobody else hears of it
 	// before that is durable, or a restart could use it twice.
-	n.hears(1, &AskYes{B: Ballot{5, 1}}, `
+	n.hears(1, &PreVoteGranted{B: Ballot{5, 1}}, `
 		is candidate
 		writes promise 5.1
 		synced -> n1 n2  prepare 5.1 from 1`)
@@ -77,20 +77,20 @@ func TestTour_Updates(t *testing.T) {
 	n.reign()
 
 	// Several instances may be in flight. Each leaves at once, while the own log syncs.
-	n.does(Propose{Ticket: 7, Value: val("a")}, `
+	n.does(Propose{RequestID: 7, Value: val("a")}, `
 		writes 2="a" in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 1: 2="a"`)
-	n.does(Propose{Ticket: 8, Value: val("b")}, `
+	n.does(Propose{RequestID: 8, Value: val("b")}, `
 		writes 3="b" in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 1: 3="b"`)
 	// Beyond the window the host gathers updates, for the next instance to hold them all.
-	require.Equal(t, n.n.proposer.pace.window()-2, n.n.Room())
+	require.Equal(t, n.n.proposer.pace.window()-2, n.n.FreeSlots())
 	// n1's vote for both; with n0's own they are chosen, in order.
 	n.hears(1, &Accepted{B: Ballot{1, 1}, Through: 3, Commit: 1}, ``)
 	n.does(Durable{Through: n.n.log.lastPosition - 1}, `applies through 2`)
 	n.synced(`applies through 3`)
 	// That they are rides on the next proposal…
-	n.does(Propose{Ticket: 9, Value: val("c")}, `
+	n.does(Propose{RequestID: 9, Value: val("c")}, `
 		writes 4="c" in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 3: 4="c"`)
 	n.hears(2, &Accepted{B: Ballot{1, 1}, Through: 4, Commit: 3}, ``)
@@ -153,7 +153,7 @@ func TestTour_Lease(t *testing.T) {
 	n.after(testLease/2, `-> n1 n2  lease 1.1 round 2 for 2s, commit 1, last 1`)
 	n.after(testLease/4, `-> n1 n2  lease 1.1 round 3 for 2s, commit 1, last 1`)
 	n.hears(1, &HeartbeatReply{B: Ballot{1, 1}, Round: 2, Granted: true, Promised: Ballot{1, 1}, Last: 1, Commit: 1}, ``)
-	n.does(Propose{Ticket: 7, Value: val("a")}, `
+	n.does(Propose{RequestID: 7, Value: val("a")}, `
 		writes 2="a" in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 1: 2="a"`)
 	// The lease counts from when that request left. It runs out, and the master with it:
@@ -168,23 +168,23 @@ func TestTour_WhoGrantsALease(t *testing.T) {
 	// A node that has just started may have granted a lease before its restart: it promises
 	// nobody but the owner of the ballot that it had promised.
 	n := tour(t, Restored{HardState: HardState{Promised: Ballot{5, 2}, LongestLease: testLease}})
-	n.hears(2, &Ask{B: Ballot{6, 3}, From: 1}, `synced -> n2  no to 6.3: just restarted; promised 5.2, commit 0`)
-	n.hears(1, &Ask{B: Ballot{6, 2}, From: 1}, `-> n1  yes to 6.2`)
+	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `synced -> n2  no to 6.3: just restarted; promised 5.2, commit 0`)
+	n.hears(1, &PreVote{B: Ballot{6, 2}, From: 1}, `-> n1  yes to 6.2`)
 	n.after(testLease+2*Drift(testLease), ``)
 	// A grant keeps the others away as well: for the period that the request carries, and
 	// for what two clocks may err.
 	n.hears(1, &Heartbeat{B: Ballot{5, 2}, Round: 1, Period: testLease, First: 1}, `-> n1  granted=true 5.2 round 1, last 0, commit 0`)
 	n.after(testLease, ``)
-	n.hears(2, &Ask{B: Ballot{6, 3}, From: 1}, `synced -> n2  no to 6.3: granted a lease; promised 5.2, commit 0`)
+	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `synced -> n2  no to 6.3: granted a lease; promised 5.2, commit 0`)
 	n.after(2*Drift(testLease), ``)
-	n.hears(2, &Ask{B: Ballot{6, 3}, From: 1}, `-> n2  yes to 6.3`)
+	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `-> n2  yes to 6.3`)
 	// One for longer than ever is told when a restart would know of it.
 	n.hears(1, &Heartbeat{B: Ballot{5, 2}, Round: 2, Period: 2 * testLease, First: 1}, `synced -> n1  granted=true 5.2 round 2, last 0, commit 0`)
 	// A master that hands over lets its grantees go, from that ballot and no other.
 	n.hears(2, &Release{Ballot{4, 3}}, ``)
-	n.hears(2, &Ask{B: Ballot{6, 3}, From: 1}, `synced -> n2  no to 6.3: granted a lease; promised 5.2, commit 0`)
+	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `synced -> n2  no to 6.3: granted a lease; promised 5.2, commit 0`)
 	n.hears(1, &Release{Ballot{5, 2}}, ``)
-	n.hears(2, &Ask{B: Ballot{6, 3}, From: 1}, `-> n2  yes to 6.3`)
+	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `-> n2  yes to 6.3`)
 }
 
 func TestTour_HandOver(t *testing.T) {
@@ -192,10 +192,10 @@ func TestTour_HandOver(t *testing.T) {
 	n.serve()
 
 	// It admits nothing more, and waits until the successor holds everything.
-	n.does(Propose{Ticket: 7, Value: val("a")}, `
+	n.does(Propose{RequestID: 7, Value: val("a")}, `
 		writes 2="a" in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 1: 2="a"`)
-	n.does(HandOver{To: 1, Ticket: 9}, `-> n1 n2  lease 1.1 round 2 for 2s, commit 1, last 2`)
+	n.does(HandOver{To: 1, RequestID: 9}, `-> n1 n2  lease 1.1 round 2 for 2s, commit 1, last 2`)
 	n.synced(``)
 	// Then, in one step: no more reads, the ballot is left for good, everybody may drop
 	// its grant, and n1 campaigns without waiting for the lease to run out.
@@ -220,7 +220,7 @@ func TestTour_TwoDatacentres(t *testing.T) {
 	n.hears(1, &Accepted{B: Ballot{1, 1}, Through: 1}, ``)
 	// b is lost. An operator lets it go, on the record: that entry needs a majority, and
 	// what waited before it is chosen with it.
-	n.does(Waive{Datacentre: "b", Waived: true, Ticket: 9}, `
+	n.does(Waive{Datacentre: "b", Waived: true, RequestID: 9}, `
 		writes 2=waive b in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 0: 2=waive b`)
 	n.synced(``)
@@ -245,9 +245,9 @@ func TestTour_Refusals(t *testing.T) {
 		{RefusedGrant, granted(t), Ballot{9, 3}},
 		{0, newSolo(t, Restored{}), Ballot{9, 3}},
 	} {
-		c.who.hear(2, &Ask{B: c.ask, From: 6})
+		c.who.hear(2, &PreVote{B: c.ask, From: 6})
 		if c.reason == 0 {
-			require.Equal(t, &AskYes{B: c.ask}, sent[*AskYes](c.who.eff.Send))
+			require.Equal(t, &PreVoteGranted{B: c.ask}, sent[*PreVoteGranted](c.who.eff.Send))
 			continue
 		}
 		c.who.refused(c.reason, fmt.Sprint(c.who.n))
@@ -323,10 +323,10 @@ func (n *tourist) told(before seen) []string {
 		say("may not read any more")
 	}
 	for _, f := range e.Failed {
-		say("fails ticket %d: %s", f.Ticket, map[FailureReason]string{NotMaster: "not master", OutcomeUnknown: "outcome unknown"}[f.Reason])
+		say("fails ticket %d: %s", f.RequestID, map[FailureReason]string{NotMaster: "not master", OutcomeUnknown: "outcome unknown"}[f.Reason])
 	}
 	for _, o := range e.Outcomes {
-		say("ends ticket %d: %q", o.Ticket, o.Text)
+		say("ends ticket %d: %q", o.RequestID, o.Text)
 	}
 	return lines
 }

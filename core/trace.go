@@ -5,14 +5,14 @@ import "time"
 // Event is one spec action that a node took (tla/README.md names them), with
 // the node's abstract state after it. Times and bytes stay out.
 type Event struct {
-	Action   Action
-	Ballot   Ballot
-	Instance Instance      // by action: proposed, accepted, committed through, …
-	Digest   uint64        // of the value, where there is one
-	From     Seat          // the other node, where there is one
-	Round    uint64        // of a lease
-	Quorum   SeatSet       // whose promises made a master
-	Period   time.Duration // of a lease; after a restart the longest one granted
+	Action    Action
+	Ballot    Ballot
+	Instance  Instance      // by action: proposed, accepted, committed through, …
+	ValueHash uint64        // of the value, where there is one
+	From      Seat          // the other node, where there is one
+	Round     uint64        // of a lease
+	Quorum    SeatSet       // whose promises made a master
+	Period    time.Duration // of a lease; after a restart the longest one granted
 	// State after the action.
 	Promised Ballot
 	Commit   Instance
@@ -87,7 +87,7 @@ func (n *Node) Restarted() []Event {
 	events[0].Instance = n.locality.setting.Members.Epoch // a store that has outlived its log has one too
 	e.Round, e.Period = 0, 0
 	for k, h := range n.acceptor.accepted {
-		e.Action, e.Ballot, e.Instance, e.Digest = ActHeld, h.ballot, n.acceptor.commit+Instance(k)+1, h.value.Digest()
+		e.Action, e.Ballot, e.Instance, e.ValueHash = ActHeld, h.ballot, n.acceptor.commit+Instance(k)+1, h.value.Hash()
 		events = append(events, e)
 	}
 	return events

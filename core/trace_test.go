@@ -19,7 +19,7 @@ func TestRestartTellsWhatItFound(t *testing.T) {
 	require.Equal(t, ActRestart, events[0].Action)
 	require.Equal(t, three, events[0].Promised)
 	require.Equal(t, Instance(4), events[0].Commit)
-	require.Equal(t, Event{Action: ActHeld, Ballot: two, Instance: 5, Digest: BarrierValue(two).Digest(),
+	require.Equal(t, Event{Action: ActHeld, Ballot: two, Instance: 5, ValueHash: BarrierValue(two).Hash(),
 		Promised: three, Commit: 4, Role: RoleBlank}, events[1])
 	require.Equal(t, Instance(6), events[2].Instance)
 }

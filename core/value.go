@@ -180,8 +180,8 @@ func batchUpdates(b []byte) ([][]byte, error) {
 	return updates, nil
 }
 
-// Digest is a short hash of the value for traces; it proves nothing.
-func (v Value) Digest() uint64 {
+// Hash is a short hash of the value for traces; it proves nothing.
+func (v Value) Hash() uint64 {
 	h := uint64(14695981039346656037)
 	for _, c := range v[:min(len(v), 64)] {
 		h = (h ^ uint64(c)) * 1099511628211

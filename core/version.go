@@ -92,7 +92,7 @@ func (n *Node) Batch(updates [][]byte) Value {
 // spoken is the version that a node was heard to speak, in its own messages.
 type spoken struct {
 	version byte
-	heardAt Instant // heard last
+	heardAt Time // heard last
 }
 
 // heardVersion notes that the sender speaks at least the version of its message. The message must
@@ -110,7 +110,7 @@ func (n *Node) heardVersion(env *Envelope) {
 // no vote any more. A learner that is heard of holds it back too.
 func (n *Node) raiseVersion() {
 	now, _ := n.Version()
-	if n.cfg.speaks() <= now || n.Room() == 0 || n.inFlight(KindVersion) {
+	if n.cfg.speaks() <= now || n.FreeSlots() == 0 || n.inFlight(KindVersion) {
 		return
 	}
 	all := n.cfg.speaks()

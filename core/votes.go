@@ -31,7 +31,7 @@ func (v Vote) Lost() bool { return v >= VoteNewDisk }
 // heardVote is what a peer last showed of its vote. News of a lost vote expires at until.
 type heardVote struct {
 	vote  Vote
-	until Instant
+	until Time
 }
 
 // Vote says whether this node votes.
@@ -95,7 +95,7 @@ func (n *Node) noteVote(env *Envelope) {
 	switch m := env.Msg.(type) {
 	case *Nack:
 		vote = m.Reason.vote()
-	case *AskYes, *Promise, *Accepted, *HeartbeatReply, *Accept, *Heartbeat, *Prepare:
+	case *PreVoteGranted, *Promise, *Accepted, *HeartbeatReply, *Accept, *Heartbeat, *Prepare:
 		vote = VoteCounts
 	default: // learners say such things, too
 	}

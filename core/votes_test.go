@@ -12,9 +12,9 @@ import (
 // ballot.
 func (s *solo) stand() Ballot {
 	s.wait(testLease)
-	ask := sent[*Ask](s.eff.Send)
+	ask := sent[*PreVote](s.eff.Send)
 	require.NotNil(s.t, ask, "%v", s.n)
-	s.hear(1, &AskYes{B: ask.B})
+	s.hear(1, &PreVoteGranted{B: ask.B})
 	require.Equal(s.t, RoleCandidate, s.n.Role())
 	return ask.B
 }
@@ -94,9 +94,9 @@ func TestMaster_ItsOwnVoteCountsForWhatIsDurableOnly(t *testing.T) {
 	s.hear(1, &Accepted{B: b, Through: 1})
 	s.synced()
 	require.Equal(t, Instance(1), s.n.Commit())
-	s.step(Propose{Ticket: 1, Value: val("a")})
+	s.step(Propose{RequestID: 1, Value: val("a")})
 	first := s.n.log.lastPosition
-	s.step(Propose{Ticket: 2, Value: val("b")})
+	s.step(Propose{RequestID: 2, Value: val("b")})
 	s.hear(1, &Accepted{B: b, Through: 3, Commit: 1})
 	require.Equal(t, Instance(1), s.n.Commit())
 	s.step(Durable{Through: first})

@@ -45,10 +45,10 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 }
 
 // freezeIfMemtableFull freezes between two freeze points if the mutable memtable has reached its
-// share of them (Options.TablesPerPoint), as it does on a node with little memory.
+// share of them (Options.MemtablesPerPoint), as it does on a node with little memory.
 func (s *Store) freezeIfMemtableFull() {
-	c, n := &s.counters, s.opts.TablesPerPoint
-	full := c.memtableEntries*n >= s.opts.FreezeEntries || c.memtableBytes*n >= s.opts.FreezeBytes
+	c, n := &s.counters, s.opts.MemtablesPerPoint
+	full := c.memtableEntries*n >= s.opts.CheckpointEntries || c.memtableBytes*n >= s.opts.CheckpointBytes
 	if b := s.base.p.Load(); n > 1 && full && b.root != nil && b.immutable == nil {
 		s.freeze(false)
 	}
@@ -136,7 +136,7 @@ func (s *Store) isFreezePoint(v core.Value) bool {
 		_, err := v.Updates()
 		return err == nil
 	}
-	return s.counters.entries >= s.opts.FreezeEntries || s.counters.bytes >= s.opts.FreezeBytes
+	return s.counters.entries >= s.opts.CheckpointEntries || s.counters.bytes >= s.opts.CheckpointBytes
 }
 
 // onFreezePoint restarts the counters and freezes the mutable memtable. A node that is still

@@ -27,7 +27,7 @@ func BenchmarkApply(b *testing.B) {
 func BenchmarkApplyOverTree(b *testing.B) {
 	const keys, batch = 1_000_000, 100
 	cache := tree.NewCache(256 << 20)
-	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 40, FreezeBytes: 1 << 40, Cache: cache})
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 40, CheckpointBytes: 1 << 40, Cache: cache})
 	var values []core.Value
 	for from := 0; from < keys; from += batch {
 		updates := make([][]byte, batch)
@@ -62,7 +62,7 @@ func BenchmarkApplyOverTree(b *testing.B) {
 // BenchmarkRange reads 1,000 entries of a tree of 300,000, under memtables with a
 // tenth as many.
 func BenchmarkRange(b *testing.B) {
-	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 40, FreezeBytes: 1 << 40, Cache: tree.NewCache(128 << 20)})
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 40, CheckpointBytes: 1 << 40, Cache: tree.NewCache(128 << 20)})
 	for _, every := range []int{1, 30, 20} {
 		var keys []string
 		for i := 0; i < 300_000; i += every {

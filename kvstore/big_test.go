@@ -80,7 +80,7 @@ func BenchmarkUniform(b *testing.B) {
 		require.NoError(b, err)
 		applied := time.Now()
 		applying += applied.Sub(start)
-		if s.Frozen() != 0 && n%(8*batch) == 0 {
+		if s.Immutable() != 0 && n%(8*batch) == 0 {
 			runSlice(s)
 		}
 		for s.Full() {

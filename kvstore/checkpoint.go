@@ -79,8 +79,8 @@ func (s *Store) Full() bool {
 		return imm != nil
 	}
 	c, parts := &s.counters, progressScale/2+uint64(imm.progress.Load())*15/32
-	all := progressScale * s.opts.TablesPerPoint
-	return c.memtableEntries*all >= s.opts.FreezeEntries*parts || c.memtableBytes*all >= s.opts.FreezeBytes*parts
+	all := progressScale * s.opts.MemtablesPerPoint
+	return c.memtableEntries*all >= s.opts.CheckpointEntries*parts || c.memtableBytes*all >= s.opts.CheckpointBytes*parts
 }
 
 // progressScale is the denominator of the two fractions that Full compares.
@@ -89,8 +89,8 @@ const progressScale = 1024
 // Dirty implements core.StateMachine.
 func (s *Store) Dirty() bool { return s.counters.entries > 0 }
 
-// Frozen implements core.StateMachine.
-func (s *Store) Frozen() core.Instance {
+// Immutable implements core.StateMachine.
+func (s *Store) Immutable() core.Instance {
 	if imm := s.base.p.Load().immutable; imm != nil {
 		return imm.applied
 	}
@@ -209,7 +209,7 @@ func (s *Store) recordContentDigest(m *immutableMemtable, root *tree.Root) {
 		return
 	}
 	o := &s.owner
-	digest := core.Mark{Instance: m.applied, Kind: core.MarkContent, Sum: contentSum(root.Keys(), root.Sum())}
+	digest := core.Digest{Instance: m.applied, Kind: core.DigestContent, Sum: contentSum(root.Keys(), root.Sum())}
 	o.contentDigests = withDigest(o.contentDigests, digest)
 	o.unreportedDigests = withDigest(o.unreportedDigests, digest)
 }
@@ -225,8 +225,8 @@ func (s *Store) Checkpoints() (newest, older core.Instance) {
 // Installed implements core.StateMachine.
 func (s *Store) Installed() bool { return s.owner.file != nil && s.owner.file.tree.Meta().Installed }
 
-// Marks implements core.StateMachine.
-func (s *Store) Marks() []core.Mark {
+// Digests implements core.StateMachine.
+func (s *Store) Digests() []core.Digest {
 	digests := append(s.chainDigests, s.owner.unreportedDigests...)
 	s.chainDigests, s.owner.unreportedDigests = nil, nil
 	return digests

@@ -28,12 +28,12 @@ func numbered(prefix string, n int) (keys []string) {
 // one is too slow to freeze at each point. Where both did, the digests are the same.
 func TestFreezePoints_AreTheSameOnAllNodes(t *testing.T) {
 	quick, slow := onDisk(simdisk.NewMem(0), Options{}), onDisk(simdisk.NewMem(0), Options{})
-	marks := func(s *Store, into map[core.Mark]bool) {
-		for _, m := range s.Marks() {
+	marks := func(s *Store, into map[core.Digest]bool) {
+		for _, m := range s.Digests() {
 			into[m] = true
 		}
 	}
-	one, two := map[core.Mark]bool{}, map[core.Mark]bool{}
+	one, two := map[core.Digest]bool{}, map[core.Digest]bool{}
 	for i := range 60 {
 		for _, s := range []*Store{quick, slow} {
 			applySets(s, numbered(fmt.Sprint(i%7), 3)...)
@@ -46,7 +46,7 @@ func TestFreezePoints_AreTheSameOnAllNodes(t *testing.T) {
 		marks(quick, one)
 		marks(slow, two)
 	}
-	count := func(all map[core.Mark]bool, kind core.MarkKind) (n int) {
+	count := func(all map[core.Digest]bool, kind core.DigestKind) (n int) {
 		for m := range all {
 			if m.Kind == kind {
 				n++
@@ -54,25 +54,25 @@ func TestFreezePoints_AreTheSameOnAllNodes(t *testing.T) {
 		}
 		return n
 	}
-	require.Equal(t, 30, count(one, core.MarkChain))
-	require.Equal(t, 30, count(two, core.MarkChain))
-	require.Equal(t, 30, count(one, core.MarkContent))
+	require.Equal(t, 30, count(one, core.DigestChain))
+	require.Equal(t, 30, count(two, core.DigestChain))
+	require.Equal(t, 30, count(one, core.DigestContent))
 	common := 0
 	for m := range two {
-		if m.Kind == core.MarkContent {
+		if m.Kind == core.DigestContent {
 			common++
 		}
 		require.True(t, one[m], "%+v", m)
 	}
 	require.GreaterOrEqual(t, common, 5)
 	require.Less(t, common, 30)
-	points := quick.Stats().Points
+	points := quick.Stats().ContentDigests
 	require.Len(t, points, keptContentDigests)
 
 	again := onDisk(quick.opts.Disk, Options{})
-	require.Equal(t, points, again.Stats().Points, "they come with the checkpoint")
+	require.Equal(t, points, again.Stats().ContentDigests, "they come with the checkpoint")
 	marks(again, one)
-	require.Equal(t, 30, count(one, core.MarkContent), "nothing new")
+	require.Equal(t, 30, count(one, core.DigestContent), "nothing new")
 }
 
 // TestDigests_EveryThousandInstances gives chain digests between freeze points.
@@ -81,37 +81,37 @@ func TestDigests_EveryThousandInstances(t *testing.T) {
 	for range 2*chainDigestEvery + 5 {
 		applyValue(s, core.BarrierValue(core.Ballot{Round: 1}))
 	}
-	marks := s.Marks()
+	marks := s.Digests()
 	require.Len(t, marks, 2)
 	require.EqualValues(t, chainDigestEvery, marks[0].Instance)
 	require.False(t, s.Dirty(), "nothing was changed: nobody needs a freeze point")
-	require.Empty(t, s.Marks())
+	require.Empty(t, s.Digests())
 }
 
 // A node with little memory writes its memtables sooner. Its freeze points are the others', and
 // what it holds in memory is never more than two of its own memtables.
-func TestTablesPerPoint_TakeLessMemoryAndChangeNoDigest(t *testing.T) {
+func TestMemtablesPerPoint_TakeLessMemoryAndChangeNoDigest(t *testing.T) {
 	const bytes = 1 << 20
-	content := func(s *Store) (marks []core.Mark) {
-		for _, m := range s.Marks() {
-			if m.Kind == core.MarkContent {
+	content := func(s *Store) (marks []core.Digest) {
+		for _, m := range s.Digests() {
+			if m.Kind == core.DigestContent {
 				marks = append(marks, m)
 			}
 		}
 		return marks
 	}
-	large := onDisk(simdisk.NewMem(0), Options{FreezeBytes: bytes})
-	little := onDisk(simdisk.NewMem(0), Options{FreezeBytes: bytes, TablesPerPoint: 4})
+	large := onDisk(simdisk.NewMem(0), Options{CheckpointBytes: bytes})
+	little := onDisk(simdisk.NewMem(0), Options{CheckpointBytes: bytes, MemtablesPerPoint: 4})
 	var most uint64
-	var one, two []core.Mark
+	var one, two []core.Digest
 	for i := range 1000 {
 		for _, s := range []*Store{large, little} {
 			applyValue(s, core.EncodeBatch([][]byte{command.Encode(command.Set{Key: fmt.Sprint(i), Value: make([]byte, 10_000)})}))
 		}
-		if st := little.Stats(); st.ActiveBytes+st.FrozenBytes > most {
-			most = st.ActiveBytes + st.FrozenBytes
+		if st := little.Stats(); st.MutableBytes+st.ImmutableBytes > most {
+			most = st.MutableBytes + st.ImmutableBytes
 		}
-		if large.Frozen() != 0 || little.Full() {
+		if large.Immutable() != 0 || little.Full() {
 			settle(large)
 			settle(little)
 		}
@@ -125,35 +125,35 @@ func TestTablesPerPoint_TakeLessMemoryAndChangeNoDigest(t *testing.T) {
 
 // TestCheckpointEntry_IsAFreezePoint follows the master's order.
 func TestCheckpointEntry_IsAFreezePoint(t *testing.T) {
-	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 100, FreezeBytes: 10000})
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 100, CheckpointBytes: 10000})
 	applySets(s, "a")
 	require.True(t, s.Dirty())
 	applyValue(s, core.CheckpointValue(7))
 	require.False(t, s.Dirty())
-	require.EqualValues(t, 2, s.Frozen())
+	require.EqualValues(t, 2, s.Immutable())
 	require.Nil(t, s.NextSlice(false), "the log isn't durable so far")
 	settle(s)
-	require.Zero(t, s.Frozen())
+	require.Zero(t, s.Immutable())
 	newest, older := s.Checkpoints()
 	require.EqualValues(t, 2, newest)
 	require.EqualValues(t, 0, older)
-	marks := s.Marks()
+	marks := s.Digests()
 	require.Len(t, marks, 2)
 	require.Equal(t, s.Chain().digest(2), marks[0])
-	require.Equal(t, core.MarkContent, marks[1].Kind)
+	require.Equal(t, core.DigestContent, marks[1].Kind)
 	keys, sum, err := view(s).Scan()
 	require.NoError(t, err)
 	require.Equal(t, contentSum(keys, sum), marks[1].Sum)
 	require.Equal(t, sum, s.Stats().Content)
 	applyValue(s, core.Value{core.KindCheckpoint, 1})
-	require.Zero(t, s.Frozen(), "what can't be read is no order")
+	require.Zero(t, s.Immutable(), "what can't be read is no order")
 }
 
 // TestFull_ThrottlesUpdatesDuringACheckpoint writes while the immutable memtable is never written.
 func TestFull_ThrottlesUpdatesDuringACheckpoint(t *testing.T) {
-	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 100, FreezeBytes: 1 << 30})
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 100, CheckpointBytes: 1 << 30})
 	applySets(s, numbered("a", 100)...)
-	require.EqualValues(t, 1, s.Frozen())
+	require.EqualValues(t, 1, s.Immutable())
 	for n := 0; n < 50; n += 10 {
 		require.False(t, s.Full(), "%d entries", n)
 		applySets(s, numbered(fmt.Sprint(n), 10)...)
@@ -169,7 +169,7 @@ func TestFull_ThrottlesUpdatesDuringACheckpoint(t *testing.T) {
 	require.False(t, s.Full())
 	require.Less(t, s.Need(), need)
 	applySets(s, numbered("b", 38)...)
-	require.EqualValues(t, 8, s.Frozen(), "no point was skipped")
+	require.EqualValues(t, 8, s.Immutable(), "no point was skipped")
 	require.Equal(t, 200, keyCount(view(s)))
 }
 
@@ -177,7 +177,7 @@ func TestFull_ThrottlesUpdatesDuringACheckpoint(t *testing.T) {
 // is written when there is room.
 func TestDiskFull_TriesAgain(t *testing.T) {
 	d := simdisk.NewMem(0)
-	s := onDisk(d, Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 30})
+	s := onDisk(d, Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30})
 	for i := range 50 {
 		applySets(s, numbered(strings.Repeat("k", 100)+fmt.Sprint(i), 20)...)
 	}
@@ -195,10 +195,10 @@ func TestDiskFull_TriesAgain(t *testing.T) {
 			applySets(s, "more"+fmt.Sprint(failures))
 		}
 	}
-	require.EqualValues(t, 50, s.Frozen())
+	require.EqualValues(t, 50, s.Immutable())
 	d.SetCapacity(0)
 	settle(s)
-	require.Zero(t, s.Frozen())
+	require.Zero(t, s.Immutable())
 	require.Equal(t, 1003, keyCount(view(s)))
 	require.Equal(t, uint64(1000), s.Stats().Keys)
 	inspectStore(t, s)
@@ -208,7 +208,7 @@ func TestDiskFull_TriesAgain(t *testing.T) {
 // touched again.
 func TestFailedSync_EndsTheFile(t *testing.T) {
 	d := simdisk.NewMem(0)
-	s := onDisk(d, Options{FreezeEntries: 10, FreezeBytes: 1 << 30})
+	s := onDisk(d, Options{CheckpointEntries: 10, CheckpointBytes: 1 << 30})
 	applySets(s, numbered("a", 20)...)
 	d.FailSync(1)
 	var err error
@@ -259,7 +259,7 @@ func TestViews_KeepTheirPages(t *testing.T) {
 // TestView_BesideCheckpoints reads views on several goroutines, and applies on
 // another, while the owner finishes checkpoints. The race detector watches.
 func TestView_BesideCheckpoints(t *testing.T) {
-	s := onDisk(osDisk(t), Options{FreezeEntries: 50, FreezeBytes: 1 << 30})
+	s := onDisk(osDisk(t), Options{CheckpointEntries: 50, CheckpointBytes: 1 << 30})
 	for round := range 40 {
 		v := view(s)
 		applied, read := make(chan struct{}), make(chan error, 2)
@@ -294,7 +294,7 @@ func TestSetting_IsWhatTheWaiversComeTo(t *testing.T) {
 	applyValue(s, core.WaiverValue(core.Waiver{Datacentre: "east", Waived: true}))
 	applyValue(s, core.WaiverValue(core.Waiver{Datacentre: "west"}))
 	applyValue(s, core.Value{core.KindLocality, 99})
-	want := core.EncodeSetting(nil, core.Setting{At: 3, Waived: []string{"east"}})
+	want := core.EncodeSetting(nil, core.Setting{Instance: 3, Waived: []string{"east"}})
 	require.Equal(t, want, s.Setting())
 	require.True(t, s.Freeze())
 	settle(s)
@@ -304,7 +304,7 @@ func TestSetting_IsWhatTheWaiversComeTo(t *testing.T) {
 // TestCheckpoints_UsePagesAgain overwrites the same keys again and again: the file
 // stays small, unless somebody keeps a view.
 func TestCheckpoints_UsePagesAgain(t *testing.T) {
-	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 500, FreezeBytes: 1 << 30})
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 500, CheckpointBytes: 1 << 30})
 	size := func(rounds int) int64 {
 		for range rounds {
 			applySets(s, numbered("a", 500)...)
@@ -322,7 +322,7 @@ func TestCheckpoints_UsePagesAgain(t *testing.T) {
 func TestVacuum_BeginsAtItsThreshold(t *testing.T) {
 	for pages, shrinks := range map[int]bool{0: false, 8: true} { // each on its own: the order can't matter
 		d := simdisk.NewMem(0)
-		opts := Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 30, VacuumPages: pages}
+		opts := Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30, VacuumPages: pages}
 		s := onDisk(d, opts)
 		applySets(s, numbered("a", 2000)...)
 		require.True(t, s.Freeze())
@@ -346,7 +346,7 @@ func TestVacuum_BeginsAtItsThreshold(t *testing.T) {
 // own lists, and that must not go on for ever.
 func TestVacuum_EndsByItself(t *testing.T) {
 	for pages := 1; pages <= 8; pages++ {
-		s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 30, VacuumPages: pages})
+		s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30, VacuumPages: pages})
 		for n := range 60 {
 			applySets(s, numbered("a", 1+n*7%90)...)
 			require.True(t, s.Freeze())
@@ -362,7 +362,7 @@ func TestVacuum_EndsByItself(t *testing.T) {
 // TestVacuum_ResumesWhenOldViewsAreReleased deletes most of a small store under a view, and
 // then changes nothing more: the file shrinks all the same when the view is gone.
 func TestVacuum_ResumesWhenOldViewsAreReleased(t *testing.T) {
-	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 30, VacuumPages: 8})
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30, VacuumPages: 8})
 	applySets(s, numbered("a", 2000)...)
 	require.True(t, s.Freeze())
 	settle(s)
@@ -380,7 +380,7 @@ func TestVacuum_ResumesWhenOldViewsAreReleased(t *testing.T) {
 // TestVacuum_WaitsForViews deletes most of a large store under a view: the file
 // can't shrink then, and doesn't grow either. It shrinks when the view is gone.
 func TestVacuum_WaitsForViews(t *testing.T) {
-	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 30})
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30})
 	var updates [][]byte
 	for i := range 100_000 {
 		updates = append(updates, command.Encode(set(fmt.Sprintf("%d/%06d", i*4/100_000, i), strings.Repeat("v", 100))))
@@ -408,7 +408,7 @@ func TestVacuum_WaitsForViews(t *testing.T) {
 // read then is what was written, or an error.
 func TestDamage_IsReportedNotServed(t *testing.T) {
 	d := simdisk.NewMem(0)
-	opts := Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 30}
+	opts := Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30}
 	s := onDisk(d, opts)
 	keys := numbered(strings.Repeat("k", 50), 300)
 	applyValue(s, core.EncodeBatch(append(encodeSets(keys), command.Encode(set("large", largeValue)))))

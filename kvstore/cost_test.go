@@ -18,7 +18,7 @@ const large = 1 << 20
 
 // withLarge returns a store whose checkpoint has a large value.
 func withLarge(t *testing.T) *Store {
-	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 40})
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40})
 	apply(s, [][]byte{command.Encode(command.Set{Key: "big", Value: make([]byte, large)})})
 	s.Freeze()
 	settle(s)
@@ -52,7 +52,7 @@ func TestSequence_StepsDontReadLargeValues(t *testing.T) {
 
 // Nor does it depend on how long the keys are that begin like its own.
 func TestSequence_StepsDontReadLongKeys(t *testing.T) {
-	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 40})
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40})
 	same := strings.Repeat("k", 1000)
 	var keys, u command.Sequence
 	for i := range 10 {
@@ -116,7 +116,7 @@ func TestCost_OfStepsOnManyKeys(t *testing.T) {
 		"delete what is not there any more":           {keysOf(n, setKey), keysOf(n, deleteKey), keysOf(n, clearAll)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 40})
+			s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40})
 			for _, u := range updates {
 				require.Equal(t, []any{okResult}, applyValue(s, core.EncodeBatch([][]byte{command.Encode(u)})))
 				s.Freeze()
@@ -128,7 +128,7 @@ func TestCost_OfStepsOnManyKeys(t *testing.T) {
 // The same for updates of their own.
 func TestCost_OfPrefixesThatAreDeletedAgainAndAgain(t *testing.T) {
 	const n = 100_000
-	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 40})
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40})
 	apply(s, [][]byte{command.Encode(keysOf(n, setKey))})
 	s.Freeze()
 	settle(s)
@@ -234,7 +234,7 @@ func TestQueryWithin_ReadsOnlyWhatIsReserved(t *testing.T) {
 
 // A query that passes many entries says so, also if none of them is in its answer.
 func TestQueryWithin_ReportsLongWalks(t *testing.T) {
-	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 40})
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40})
 	apply(s, [][]byte{command.Encode(keysOf(10*LongWalk, setKey))})
 	s.Freeze()
 	settle(s)

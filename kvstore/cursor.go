@@ -387,7 +387,7 @@ func walkKeys(c *cursor, inside func(key string) bool, limit int, fn func(key st
 // seekFirst goes to the first key inside the lower bound.
 func seekFirst(c *cursor, first command.Bound) {
 	c.seek(first.Key)
-	if c.valid() && !first.Above(c.key()) {
+	if c.valid() && !first.AdmitsAsLower(c.key()) {
 		c.next()
 	}
 }
@@ -428,7 +428,7 @@ func ascend(m *memtable, b *base, first, last command.Bound, limit int, r visito
 	c := newCursor(b, m)
 	c.reserve = r.reserve
 	seekFirst(&c, first)
-	return walkKeys(&c, last.Below, limit, r.boundTo(&c))
+	return walkKeys(&c, last.AdmitsAsUpper, limit, r.boundTo(&c))
 }
 
 // descend walks down from high and stops below low, as ascend does.
@@ -439,7 +439,7 @@ func descend(m *memtable, b *base, high, low command.Bound, limit int, r visitor
 	c := newCursor(b, m)
 	c.reserve = r.reserve
 	seekLast(&c, high)
-	return walkKeys(&c, low.Above, limit, r.boundTo(&c))
+	return walkKeys(&c, low.AdmitsAsLower, limit, r.boundTo(&c))
 }
 
 // boundTo returns a callback for walkKeys that visits the current entry of c.
@@ -458,7 +458,7 @@ func ascendKeys(m *memtable, b *base, first, last command.Bound, limit int, rese
 	c := newCursor(b, m)
 	c.reserve = reserve
 	seekFirst(&c, first)
-	return walkKeys(&c, last.Below, limit, func(key string) bool {
+	return walkKeys(&c, last.AdmitsAsUpper, limit, func(key string) bool {
 		if !reserve(listItemOverhead + len(key)) {
 			return false
 		}

@@ -15,7 +15,7 @@ import (
 // the tree and the immutable memtable, with and without a key behind the prefix.
 func TestCursor_LeavesClearedPrefixesInAllThatLiesBelow(t *testing.T) {
 	for _, prefix := range []string{"p", "\xff"} {
-		s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1000, FreezeBytes: 1 << 20})
+		s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1000, CheckpointBytes: 1 << 20})
 		do := func(updates ...command.Update) {
 			var encoded [][]byte
 			for _, u := range updates {
@@ -28,7 +28,7 @@ func TestCursor_LeavesClearedPrefixesInAllThatLiesBelow(t *testing.T) {
 		settle(s)
 		do(set("b", "frozen"), set(prefix+"2", "frozen"), set(prefix+"3", "frozen"))
 		require.True(t, s.Freeze())
-		require.NotZero(t, s.Frozen(), "nothing of it is in the tree")
+		require.NotZero(t, s.Immutable(), "nothing of it is in the tree")
 		do(command.DeletePrefix{Prefix: prefix}, set(prefix+"4", "table"))
 
 		want := []string{"a", "b", prefix + "4"}

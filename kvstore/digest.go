@@ -36,8 +36,8 @@ type Chain [sha256.Size]byte
 func (c Chain) String() string { return hex.EncodeToString(c[:]) }
 
 // digest returns the chain after instance i in the form that nodes exchange.
-func (c Chain) digest(i core.Instance) core.Mark {
-	return core.Mark{Instance: i, Kind: core.MarkChain, Sum: [16]byte(c[:16])}
+func (c Chain) digest(i core.Instance) core.Digest {
+	return core.Digest{Instance: i, Kind: core.DigestChain, Sum: [16]byte(c[:16])}
 }
 
 // chainHasher computes the apply chain. Per instance it is SHA-256 of

@@ -35,7 +35,7 @@ func TestEmptyRanges_HideNoVisibleKey(t *testing.T) {
 		gone.Updates = append(gone.Updates, command.Replace{Key: fmt.Sprintf("%03d", i)})
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		store, twin := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 40}), model.New(nil)
+		store, twin := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40}), model.New(nil)
 		applyBoth(t, store, twin, []command.Update{all})
 		store.Freeze()
 		settle(store) // so that what is deleted leaves something behind

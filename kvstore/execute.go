@@ -153,7 +153,7 @@ func (f *functionTx) Range(first, last command.Bound, limit int) []command.Entry
 	c := newCursor(mutable.base, &f.txn.writeSet, &mutable.memtable)
 	seekFirst(&c, first)
 	var failed error
-	err := walkKeys(&c, last.Below, limit, readingVisitor(func(key string, value []byte) {
+	err := walkKeys(&c, last.AdmitsAsUpper, limit, readingVisitor(func(key string, value []byte) {
 		entries = append(entries, command.Entry{Key: strings.Clone(key), Value: bytes.Clone(value)})
 	}, &failed).boundTo(&c))
 	if err = cmp.Or(err, failed); err != nil {

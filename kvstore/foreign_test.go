@@ -84,12 +84,12 @@ func applyLarge(s *Store, n int) {
 
 func TestProgress_NamesWhatRuns(t *testing.T) {
 	d := simdisk.NewMem(0)
-	s := onDisk(d, Options{FreezeEntries: 4, FreezeBytes: 1 << 30})
+	s := onDisk(d, Options{CheckpointEntries: 4, CheckpointBytes: 1 << 30})
 	what, _, _ := s.Progress()
 	require.Empty(t, what)
 	applyLarge(s, 4)
-	require.Equal(t, 4, s.Stats().FrozenEntries)
-	require.Positive(t, s.Stats().FrozenBytes)
+	require.Equal(t, 4, s.Stats().ImmutableEntries)
+	require.Positive(t, s.Stats().ImmutableBytes)
 	require.True(t, runSlice(s))
 	what, done, total := s.Progress()
 	require.Equal(t, "checkpoint", what)
@@ -97,7 +97,7 @@ func TestProgress_NamesWhatRuns(t *testing.T) {
 	settle(s)
 	what, _, _ = s.Progress()
 	require.Empty(t, what)
-	require.Zero(t, s.Stats().FrozenEntries)
+	require.Zero(t, s.Stats().ImmutableEntries)
 	require.Equal(t, uint64(4), s.Stats().Keys)
 }
 
@@ -118,7 +118,7 @@ func TestMemoryStore_CanBeSetAside(t *testing.T) {
 // A checkpoint under way ends with the file that it writes.
 func TestReset_AbandonsARunningCheckpoint(t *testing.T) {
 	d := simdisk.NewMem(0)
-	s := onDisk(d, Options{FreezeEntries: 4, FreezeBytes: 1 << 30})
+	s := onDisk(d, Options{CheckpointEntries: 4, CheckpointBytes: 1 << 30})
 	applyLarge(s, 4)
 	require.True(t, runSlice(s))
 	require.NotNil(t, s.owner.running)

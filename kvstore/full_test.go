@@ -85,7 +85,7 @@ func deletesFreeADisk(t *testing.T, remove func(key string) command.Update) {
 		}
 	}
 	applyValue(s, core.CheckpointValue(1))
-	for s.Frozen() != 0 && full < 3 {
+	for s.Immutable() != 0 && full < 3 {
 		write()
 	}
 	free, _ := d.Free()

@@ -137,7 +137,7 @@ func TestMemtables_TrackShadowedKeys(t *testing.T) {
 // TestDeletePrefix_IsOneTombstone deletes most of what tree and memtables hold, in one
 // update: the memtables then remember the prefix, and no key. It may be undone.
 func TestDeletePrefix_IsOneTombstone(t *testing.T) {
-	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 40, FreezeBytes: 1 << 40})
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 40, CheckpointBytes: 1 << 40})
 	load := func(kind string) {
 		var updates [][]byte
 		for i := range 1000 {
@@ -179,7 +179,7 @@ func TestDeletePrefix_IsOneTombstone(t *testing.T) {
 // down, and looks at few pages.
 func TestCursor_SkipsWhatIsCleared(t *testing.T) {
 	cache := tree.NewCache(16 << 20)
-	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 30, Cache: cache})
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30, Cache: cache})
 	keys := append(numbered("a", 2), "c")
 	for i := range 30_000 {
 		keys = append(keys, fmt.Sprintf("b%05d", i))

@@ -28,7 +28,7 @@ type meta struct {
 	entries        uint64 // entries written since the last freeze point
 	bytes          uint64 // bytes of their keys and values
 	setting        []byte // core.Setting, encoded; nil: none
-	contentDigests []core.Mark
+	contentDigests []core.Digest
 }
 
 // keptContentDigests is how many of the latest freeze points keep their content digest.
@@ -91,14 +91,14 @@ func decodeMeta(b []byte) (meta, error) {
 		return meta{}, fmt.Errorf("%w: %d marks in %d bytes", errMeta, count, len(rest))
 	}
 	for ; count > 0; count-- {
-		m.contentDigests = append(m.contentDigests, core.Mark{Instance: core.Instance(le.Uint64(rest)), Kind: core.MarkContent, Sum: [16]byte(rest[8:24])})
+		m.contentDigests = append(m.contentDigests, core.Digest{Instance: core.Instance(le.Uint64(rest)), Kind: core.DigestContent, Sum: [16]byte(rest[8:24])})
 		rest = rest[metaDigestBytes:]
 	}
 	return m, nil
 }
 
 // withDigest returns a copy of digests with m appended, cut to the newest keptContentDigests.
-func withDigest(digests []core.Mark, m core.Mark) []core.Mark {
+func withDigest(digests []core.Digest, m core.Digest) []core.Digest {
 	digests = append(slices.Clone(digests), m)
 	return digests[max(0, len(digests)-keptContentDigests):]
 }

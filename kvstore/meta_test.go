@@ -18,7 +18,7 @@ var anyMeta = rapid.Custom(func(t *rapid.T) meta {
 		m.setting = rapid.SliceOfN(rapid.Byte(), 0, core.MaxSettingBytes-keptContentDigests*metaDigestBytes).Draw(t, "setting")
 	}
 	for range rapid.IntRange(0, keptContentDigests).Draw(t, "marks") {
-		mark := core.Mark{Instance: core.Instance(rapid.Uint64().Draw(t, "instance")), Kind: core.MarkContent}
+		mark := core.Digest{Instance: core.Instance(rapid.Uint64().Draw(t, "instance")), Kind: core.DigestContent}
 		copy(mark.Sum[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "sum"))
 		m.contentDigests = append(m.contentDigests, mark)
 	}
@@ -41,7 +41,7 @@ func TestMeta_RoundTrips(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, man, back)
 	})
-	largest := meta{setting: make([]byte, core.MaxSettingBytes), contentDigests: make([]core.Mark, keptContentDigests)}
+	largest := meta{setting: make([]byte, core.MaxSettingBytes), contentDigests: make([]core.Digest, keptContentDigests)}
 	largest.contentDigests[keptContentDigests-1].Instance = 7
 	require.LessOrEqual(t, len(largest.encode()), tree.MaxState)
 	back, err := decodeManifest((&manifest{meta: largest}).encode())
@@ -53,14 +53,14 @@ func TestMeta_RoundTrips(t *testing.T) {
 // TestMeta_FormatIsFixed keeps stores of earlier builds readable.
 func TestMeta_FormatIsFixed(t *testing.T) {
 	m := meta{incarnation: core.Incarnation{0xaa}, atFreezePoint: true, chain: Chain{0xbb}, entries: 1, bytes: 2, setting: []byte("set"),
-		contentDigests: []core.Mark{{Instance: 3, Kind: core.MarkContent, Sum: [16]byte{0xcc}}}}
+		contentDigests: []core.Digest{{Instance: 3, Kind: core.DigestContent, Sum: [16]byte{0xcc}}}}
 	zeros := func(n int) string { return string(make([]byte, n)) }
 	require.Equal(t, "\x01\x03\xaa"+zeros(15)+"\xbb"+zeros(31)+"\x01"+zeros(7)+"\x02"+zeros(7)+"\x03\x00set\x01\x03"+zeros(7)+"\xcc"+zeros(15),
 		string(m.encode()))
 }
 
 func FuzzDecodeMeta(f *testing.F) {
-	m := meta{setting: []byte("x"), contentDigests: make([]core.Mark, 2)}
+	m := meta{setting: []byte("x"), contentDigests: make([]core.Digest, 2)}
 	f.Add(m.encode())
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -16,7 +16,7 @@ import (
 func TestNeed_BoundsWhatACheckpointAdds(t *testing.T) {
 	for _, size := range []struct{ key, value int }{{20, 100}, {20, 1260}, {20, 1261}, {20, 4053}, {512, 768}, {512, 769}, {513, 0}, {4700, 0}} {
 		d := simdisk.NewMem(0)
-		s := onDisk(d, Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 30})
+		s := onDisk(d, Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30})
 		for round := range 2 { // the second one between the keys of the first
 			var updates [][]byte
 			for i := range 1000 {

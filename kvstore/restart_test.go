@@ -78,14 +78,14 @@ func milestoneOf(t *testing.T, s *Store, results []any) milestone {
 }
 
 // undisturbed are the milestones of a store in memory, and its digests.
-func undisturbed(t *testing.T, log []core.Value) (miles []milestone, marks map[core.Mark]bool) {
-	s := New(Options{FreezeEntries: 12, FreezeBytes: 300})
-	marks = map[core.Mark]bool{}
+func undisturbed(t *testing.T, log []core.Value) (miles []milestone, marks map[core.Digest]bool) {
+	s := New(Options{CheckpointEntries: 12, CheckpointBytes: 300})
+	marks = map[core.Digest]bool{}
 	for _, v := range log {
 		results, err := s.Apply(s.Applied()+1, slices.Clone(v), true)
 		require.NoError(t, err)
 		miles = append(miles, milestoneOf(t, s, results))
-		for _, m := range s.Marks() {
+		for _, m := range s.Digests() {
 			marks[m] = true
 		}
 	}
@@ -101,13 +101,13 @@ type disturbed struct {
 	store *Store
 	log   []core.Value
 	miles []milestone
-	marks map[core.Mark]bool // of content: instance and sum
+	marks map[core.Digest]bool // of content: instance and sum
 	lives int
 }
 
 func (d *disturbed) open() {
 	for {
-		s, err := Open(Options{Disk: d.disk, Path: "n.db", FreezeEntries: 12, FreezeBytes: 300})
+		s, err := Open(Options{Disk: d.disk, Path: "n.db", CheckpointEntries: 12, CheckpointBytes: 300})
 		if err == nil {
 			err = s.Bind(ownIncarnation)
 		}
@@ -170,11 +170,11 @@ func (d *disturbed) step() bool {
 			return false
 		}
 	}
-	for _, m := range s.Marks() {
+	for _, m := range s.Digests() {
 		switch m.Kind {
-		case core.MarkChain:
+		case core.DigestChain:
 			require.True(d.t, d.marks[m], "chain mark of %d", m.Instance)
-		case core.MarkContent:
+		case core.DigestContent:
 			at := d.miles[m.Instance-1]
 			require.Equal(d.t, contentSum(at.keys, at.content), m.Sum, "content mark of %d", m.Instance)
 			chain := at.chain.digest(m.Instance)
@@ -219,30 +219,30 @@ func TestRestart_GoesOnAsIfNothingHappened(t *testing.T) {
 // freeze point: it changes no counter, and no digest.
 func TestCleanStop_LeavesNothingToReplay(t *testing.T) {
 	d := simdisk.NewMem(0)
-	s := onDisk(d, Options{FreezeEntries: 100, FreezeBytes: 1000})
+	s := onDisk(d, Options{CheckpointEntries: 100, CheckpointBytes: 1000})
 	applyValue(s, core.EncodeBatch(encodeSets([]string{"a", "b"})))
 	require.True(t, s.Dirty())
 	before := milestoneOf(t, s, nil)
 	for range 2 {
 		require.True(t, s.Freeze())
-		require.EqualValues(t, 1, s.Frozen())
+		require.EqualValues(t, 1, s.Immutable())
 		require.False(t, s.Freeze())
 		settle(s)
 	}
 	newest, older := s.Checkpoints()
 	require.EqualValues(t, []core.Instance{1, 1}, []core.Instance{newest, older})
 	require.False(t, s.Freeze(), "both checkpoints are of the present state")
-	require.Zero(t, s.Frozen())
+	require.Zero(t, s.Immutable())
 	require.True(t, s.Dirty(), "there was no freeze point")
-	require.Empty(t, s.Marks())
+	require.Empty(t, s.Digests())
 	require.NoError(t, s.Close())
 
 	d.Crash()
-	s = onDisk(d, Options{FreezeEntries: 100, FreezeBytes: 1000})
+	s = onDisk(d, Options{CheckpointEntries: 100, CheckpointBytes: 1000})
 	require.EqualValues(t, 1, s.Applied())
 	require.Equal(t, before, milestoneOf(t, s, nil))
 	require.True(t, s.Dirty())
-	require.Empty(t, s.Marks())
+	require.Empty(t, s.Digests())
 	require.False(t, New(Options{}).Freeze())
 }
 
@@ -270,7 +270,7 @@ func TestReset_KeepsTheEvidence(t *testing.T) {
 	require.Zero(t, s.Applied())
 	require.Zero(t, keyCount(view(s)))
 	require.Equal(t, Chain{}, s.Chain())
-	require.Empty(t, s.Marks())
+	require.Empty(t, s.Digests())
 	require.False(t, s.Dirty())
 	require.NoError(t, old.Check())
 	require.Equal(t, 2, keyCount(old))
@@ -308,7 +308,7 @@ func TestKeep_RefusesABackupAndAStateThatNamesNoCluster(t *testing.T) {
 	require.ErrorIs(t, s.Keep(core.Incarnation{}), ErrForeign)
 	g := core.Genesis{Cluster: core.Incarnation{7}, Voters: []core.Voter{{Name: "n", Member: 1}}}
 	m := g.Membership()
-	m.At = 2
+	m.Instance = 2
 	applyValue(s, core.MembersValue(0, m))
 	require.ErrorIs(t, s.Keep(core.Incarnation{8}), ErrForeign)
 	require.ErrorIs(t, s.Bind(core.Incarnation{9}), ErrForeign)

@@ -35,8 +35,8 @@ var ownIncarnation = core.Incarnation{1, 2, 3}
 // onDisk opens the store on a disk, with freeze points every few entries.
 func onDisk(d disk.Disk, o Options) *Store {
 	o.Disk, o.Path = d, "node.db"
-	if o.FreezeEntries == 0 {
-		o.FreezeEntries, o.FreezeBytes = 5, 2000
+	if o.CheckpointEntries == 0 {
+		o.CheckpointEntries, o.CheckpointBytes = 5, 2000
 	}
 	s, err := Open(o)
 	if err == nil {

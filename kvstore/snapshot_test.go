@@ -15,13 +15,13 @@ import (
 // source is a store that has applied a random history, with a checkpoint somewhere
 // in it.
 func source(t *testing.T, rng *rand.Rand) (s *Store, log []core.Value) {
-	s = onDisk(simdisk.NewMem(0), Options{FreezeEntries: 12, FreezeBytes: 300})
+	s = onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 12, CheckpointBytes: 300})
 	log = history(rng, 60)
 	for _, v := range log {
 		applyValue(s, slices.Clone(v))
 		runSlice(s)
 	}
-	for s.Frozen() != 0 {
+	for s.Immutable() != 0 {
 		runSlice(s)
 	}
 	return s, log
@@ -52,7 +52,7 @@ func TestSnapshot_GoesOnLikeItsSource(t *testing.T) {
 			from, log := source(t, rng)
 			miles, _ := undisturbed(t, log)
 			d := simdisk.NewMem(0)
-			to := onDisk(d, Options{FreezeEntries: 12, FreezeBytes: 300})
+			to := onDisk(d, Options{CheckpointEntries: 12, CheckpointBytes: 300})
 			for range 5 {
 				applySets(to, numbered("other", rng.IntN(10))...)
 			}
@@ -70,7 +70,7 @@ func TestSnapshot_GoesOnLikeItsSource(t *testing.T) {
 			require.NoError(t, in.Finish())
 			if rng.IntN(2) == 0 { // it is what a restart finds
 				d.PowerLoss(simdisk.LoseAll)
-				to = onDisk(d, Options{FreezeEntries: 12, FreezeBytes: 300})
+				to = onDisk(d, Options{CheckpointEntries: 12, CheckpointBytes: 300})
 			} else {
 				require.NoError(t, to.Adopt(in))
 				require.Equal(t, 5, int(old.Applied()))
@@ -185,7 +185,7 @@ func TestExport_OfNothing(t *testing.T) {
 
 // TestExport_ChunksHaveAboutTheSize takes small and large values.
 func TestExport_ChunksHaveAboutTheSize(t *testing.T) {
-	s := onDisk(simdisk.NewMem(0), Options{FreezeEntries: 1 << 30, FreezeBytes: 1 << 30})
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30})
 	applySets(s, numbered("small", 300)...)
 	applyValue(s, core.EncodeBatch(encodeSets([]string{string(make([]byte, 5000)), "z"})))
 	require.True(t, s.Freeze())

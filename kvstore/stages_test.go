@@ -26,8 +26,8 @@ type stages struct {
 // stageOptions differ in all that nobody may see from outside.
 var stageOptions = []Options{
 	{SlicePages: 1, VacuumPages: 1},
-	{FreezeEntries: 40, FreezeBytes: 1 << 30, SlicePages: 2},
-	{FreezeEntries: 1 << 30, FreezeBytes: 1 << 30, VacuumPages: 1},
+	{CheckpointEntries: 40, CheckpointBytes: 1 << 30, SlicePages: 2},
+	{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30, VacuumPages: 1},
 }
 
 func (s *stages) open(k int, d disk.Disk, cache *tree.Cache) {

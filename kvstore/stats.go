@@ -12,31 +12,31 @@ type Stats struct {
 	Tree  tree.Stats // zero without a file
 	Cache tree.CacheStats
 
-	ActiveEntries, FrozenEntries int    // entries in memory
-	ActiveBytes, FrozenBytes     uint64 // keys and values written to the memtables, overwritten ones included
-	SincePoint                   uint64 // entries since the last freeze point
-	FailedReads                  uint64 // reads that met a page they couldn't read
+	MutableEntries, ImmutableEntries int    // entries in memory
+	MutableBytes, ImmutableBytes     uint64 // keys and values written to the memtables, overwritten ones included
+	SinceFreezePoint                 uint64 // entries since the last freeze point
+	FailedReads                      uint64 // reads that met a page they couldn't read
 
-	Checkpoints  int           // finished by this process
-	PagesWritten int           // pages that this process's checkpoints wrote
-	Checkpoint   core.Instance // instance of the newest checkpoint
-	Keys         uint64        // number of keys in that checkpoint
-	Content      Digest        // content digest of that checkpoint
-	Points       []core.Mark   // content digests of the last freeze points, ascending
+	Checkpoints    int           // finished by this process
+	PagesWritten   int           // pages that this process's checkpoints wrote
+	Checkpoint     core.Instance // instance of the newest checkpoint
+	Keys           uint64        // number of keys in that checkpoint
+	Content        Digest        // content digest of that checkpoint
+	ContentDigests []core.Digest // content digests of the last freeze points, ascending
 }
 
 // Bytes estimates how many bytes a scan of the whole store reads.
 func (s *Stats) Bytes() uint64 {
-	return (s.Tree.Pages-s.Tree.FreePages)*pageBytes + s.ActiveBytes + s.FrozenBytes
+	return (s.Tree.Pages-s.Tree.FreePages)*pageBytes + s.MutableBytes + s.ImmutableBytes
 }
 
 // Stats returns the figures. Owner only, not during Apply.
 func (s *Store) Stats() Stats {
 	b, c, o := s.base.p.Load(), &s.counters, &s.owner
-	st := Stats{ActiveEntries: s.txn.mutable.entries.Len(), ActiveBytes: c.memtableBytes, SincePoint: c.entries,
-		FailedReads: s.failedReads.Load(), Checkpoints: o.checkpointsDone, PagesWritten: o.pagesWritten, Points: o.contentDigests}
+	st := Stats{MutableEntries: s.txn.mutable.entries.Len(), MutableBytes: c.memtableBytes, SinceFreezePoint: c.entries,
+		FailedReads: s.failedReads.Load(), Checkpoints: o.checkpointsDone, PagesWritten: o.pagesWritten, ContentDigests: o.contentDigests}
 	if b.immutable != nil {
-		st.FrozenEntries, st.FrozenBytes = b.immutable.entries.Len(), b.immutable.writtenBytes
+		st.ImmutableEntries, st.ImmutableBytes = b.immutable.entries.Len(), b.immutable.writtenBytes
 	}
 	if o.file != nil {
 		st.Tree = o.file.tree.Stats()

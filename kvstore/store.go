@@ -16,23 +16,23 @@ import (
 // Freeze points come after so many keys written, or so many bytes of keys and
 // values, by default.
 const (
-	DefaultFreezeEntries = 1 << 20
-	DefaultFreezeBytes   = 128 << 20
+	DefaultCheckpointEntries = 1 << 20
+	DefaultCheckpointBytes   = 128 << 20
 )
 
-// Options are fixed for the life of a Store. Functions, FreezeEntries and
-// FreezeBytes must be the same on all nodes of a cluster: with other freeze points
+// Options are fixed for the life of a Store. Functions, CheckpointEntries and
+// CheckpointBytes must be the same on all nodes of a cluster: with other freeze points
 // digests are not compared.
 type Options struct {
 	Disk  disk.Disk   // nil: a store in memory only, without checkpoints
 	Path  string      // of the store file on Disk
 	Cache *tree.Cache // of pages; nil: a small one of its own
 
-	FreezeEntries uint64 // 0: DefaultFreezeEntries
-	FreezeBytes   uint64 // 0: DefaultFreezeBytes
-	// TablesPerPoint divides the writes between two freeze points among that many memtables, each
+	CheckpointEntries uint64 // 0: DefaultCheckpointEntries
+	CheckpointBytes   uint64 // 0: DefaultCheckpointBytes
+	// MemtablesPerPoint divides the writes between two freeze points among that many memtables, each
 	// with its own checkpoint. It saves memory and changes no digest; 0: 1.
-	TablesPerPoint uint64
+	MemtablesPerPoint uint64
 	// VacuumPages is the threshold for shrinking the file: more than this many pages, and more than
 	// a quarter of the file, must be free; 0: tree.DefaultVacuumPages.
 	VacuumPages int
@@ -55,9 +55,9 @@ func (o *Options) setDefaults() {
 	if o.Limits == (command.Limits{}) {
 		o.Limits = command.DefaultLimits()
 	}
-	o.FreezeEntries = cmp.Or(o.FreezeEntries, DefaultFreezeEntries)
-	o.FreezeBytes = cmp.Or(o.FreezeBytes, DefaultFreezeBytes)
-	o.TablesPerPoint = max(o.TablesPerPoint, 1)
+	o.CheckpointEntries = cmp.Or(o.CheckpointEntries, DefaultCheckpointEntries)
+	o.CheckpointBytes = cmp.Or(o.CheckpointBytes, DefaultCheckpointBytes)
+	o.MemtablesPerPoint = max(o.MemtablesPerPoint, 1)
 }
 
 // tree returns the options of the store's file.
@@ -77,9 +77,9 @@ type Store struct {
 	txn          txn
 	counters     counters
 	setting      atomic.Pointer[[]byte]
-	chainDigests []core.Mark // not yet collected by the owner
-	applyErr     error       // once set, every Apply fails with it
-	spaceLow     bool        // the disk lacks space for two checkpoints of the mutable memtable
+	chainDigests []core.Digest // not yet collected by the owner
+	applyErr     error         // once set, every Apply fails with it
+	spaceLow     bool          // the disk lacks space for two checkpoints of the mutable memtable
 
 	owner       owner
 	failedReads atomic.Uint64
@@ -97,9 +97,9 @@ type owner struct {
 	file              *file   // nil: in memory only, or not yet made
 	retired           []*file // replaced files that views may still read
 	incarnation       core.Incarnation
-	mayRebind         bool        // Keep succeeded, so Bind may change the incarnation
-	contentDigests    []core.Mark // content digests of the last freeze points
-	unreportedDigests []core.Mark // those of contentDigests that are not yet collected
+	mayRebind         bool          // Keep succeeded, so Bind may change the incarnation
+	contentDigests    []core.Digest // content digests of the last freeze points
+	unreportedDigests []core.Digest // those of contentDigests that are not yet collected
 	running           *checkpoint
 	sliceRunning      bool  // true between NextSlice and FinishSlice
 	checkpointErr     error // once set, no checkpoint or export begins
@@ -164,10 +164,10 @@ func (s *Store) load(t *tree.Tree) error {
 	s.txn.mutable = newMutableMemtable()
 	root := t.Root()
 	if m.atFreezePoint {
-		digest := core.Mark{Instance: s.applied, Kind: core.MarkContent, Sum: contentSum(root.Keys(), root.Sum())}
+		digest := core.Digest{Instance: s.applied, Kind: core.DigestContent, Sum: contentSum(root.Keys(), root.Sum())}
 		o.contentDigests = withDigest(o.contentDigests, digest)
 	}
-	o.unreportedDigests = append([]core.Mark(nil), o.contentDigests...)
+	o.unreportedDigests = append([]core.Digest(nil), o.contentDigests...)
 	s.chainDigests = nil
 	if m.atFreezePoint {
 		s.chainDigests = append(s.chainDigests, s.chain.value.digest(s.applied))

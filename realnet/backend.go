@@ -27,7 +27,7 @@ func (s *Server) Admit(update []byte) error { return s.replica.Admit(update) }
 func (s *Server) Reads() *replica.ReadView { return s.replica.Reads() }
 
 // Clock is the node's clock, as the core's lease ends mean it.
-func (s *Server) Clock() core.Instant { return machine.BootClock() }
+func (s *Server) Clock() core.Time { return machine.BootClock() }
 
 // Status is the newest published status, at most statusEvery old in a busy node.
 func (s *Server) Status() replica.Status { return *s.loop.published.Load() }
@@ -48,7 +48,7 @@ func (s *Server) LocalView() (*kvstore.View, core.Instance) {
 	}
 	got := make(chan replica.Answer, 1)
 	tag := func(a replica.Answer) { got <- a }
-	if s.mail.putTask(func(r *replica.Replica, _ core.Instant) { r.ReadLocal(tag) }) != nil {
+	if s.mail.putTask(func(r *replica.Replica, _ core.Time) { r.ReadLocal(tag) }) != nil {
 		return nil, 0
 	}
 	select {
@@ -68,7 +68,7 @@ func (s *Server) Leased() bool { return s.Reads().Leased(s.Clock) }
 // Vitals returns what the loop, the workers and the disks have last published.
 func (s *Server) Vitals() admin.Vitals {
 	sample := s.loop.sample.Load()
-	return admin.Vitals{SinceLastTurn: s.Clock().Sub(core.Instant(s.loop.lastTurn.Load())), Behind: s.loop.behind.Load(),
+	return admin.Vitals{SinceLastTurn: s.Clock().Sub(core.Time(s.loop.lastTurn.Load())), Behind: s.loop.behind.Load(),
 		Store: &sample.Store, Jobs: sample.Jobs, JobTimes: &s.workers.watches, Hanging: s.workers.hanging(time.Now()),
 		DiskSize: s.diskSize(), LostFile: s.lostFile()}
 }

@@ -42,7 +42,7 @@ type Config struct {
 	// directories.
 	Disk disk.Disk
 
-	StoreCache int64 // of the store's pages; 0: DefaultCache
+	StoreCache int64 // of the store's pages; 0: DefaultStoreCache
 	// The store is written to its pages after so many changed entries or bytes, or
 	// after so much time with changes. The first two must be the same on every node.
 	// 0: 1,048,576, 128 MiB, 30 s.
@@ -78,8 +78,8 @@ type Config struct {
 	AdminListener  net.Listener
 }
 
-// DefaultCache is how much memory the pages of a store get, in bytes.
-const DefaultCache = 512 << 20
+// DefaultStoreCache is how much memory the pages of a store get, in bytes.
+const DefaultStoreCache = 512 << 20
 
 func orDefault64(v *int64, d int64) {
 	if *v <= 0 {
@@ -106,7 +106,7 @@ func (c *Config) prepare() error {
 	c.Limits.SetDefaults()
 	c.Limits.ReserveDescriptors()
 	c.LeasePeriod = cmp.Or(c.LeasePeriod, core.DefaultLease)
-	orDefault64(&c.StoreCache, DefaultCache)
+	orDefault64(&c.StoreCache, DefaultStoreCache)
 	if c.RetentionBytes < 0 {
 		c.RetentionBytes = replica.DefaultRetentionBytes
 	}
@@ -162,7 +162,7 @@ func (c *Config) self() int { return c.Nodes.Index(c.Name) }
 
 // coreConfig derives the core's configuration.
 func (c *Config) coreConfig(seed uint64) core.Config {
-	cc := core.Config{ClusterID: c.ClusterID, Existing: c.ClusterIncarnation, Self: core.Seat(c.self()), LeasePeriod: c.LeasePeriod,
+	cc := core.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Self: core.Seat(c.self()), LeasePeriod: c.LeasePeriod,
 		Alpha: core.DefaultAlpha, Seed: seed, BootstrapWithout: c.BootstrapWithout, Rule: c.Rule, StableFor: c.StableFor}
 	for i, n := range c.Nodes {
 		if n.Name == c.Master {

@@ -23,7 +23,7 @@ const (
 // segmentSize is at how many bytes a file of the log is full.
 func (c *Config) segmentSize(log disk.Disk) (int64, error) {
 	segment := c.TLogMaxSize
-	orDefault64(&segment, replica.DefaultSegmentBytes)
+	orDefault64(&segment, replica.DefaultTLogMaxSize)
 	_, _ = log.Free() // refreshes what spaceOn reports; after an error the size is unknown
 	size := spaceOn(log).Size
 	switch limit := int64(size) / segmentsPerDisk &^ 4095; {
@@ -50,7 +50,7 @@ func (s *Server) diskSize() uint64 {
 // node goes on: what the file held would be gone with its process.
 func (s *Server) lostFile() string {
 	for _, d := range []disk.Disk{s.logDisk, s.storeDisk} {
-		if path := spaceOn(d).Lost; path != "" {
+		if path := spaceOn(d).MissingFile; path != "" {
 			return fmt.Sprintf("%s was removed or moved, or another disk is mounted there: what this node writes is lost when it stops. "+
 				"Before you stop it, see that the others are well, or save the data: arakoon range --limit 0 -o plain", path)
 		}
@@ -128,18 +128,18 @@ func (c *Config) storeSharesLogDir() bool {
 }
 
 // spaceReporter is a disk that remembers its size and free space.
-type spaceReporter interface{ Room() osdisk.Room }
+type spaceReporter interface{ Space() osdisk.Space }
 
 var _ spaceReporter = (*osdisk.Disk)(nil)
 
 // spaceOn returns the last known size and free space of a disk, or zero if it reports none.
-func spaceOn(d disk.Disk) osdisk.Room {
+func spaceOn(d disk.Disk) osdisk.Space {
 	switch d := d.(type) {
 	case *splitDisk:
 		return spaceOn(d.log)
 	case spaceReporter:
-		return d.Room()
+		return d.Space()
 	default:
-		return osdisk.Room{}
+		return osdisk.Space{}
 	}
 }

@@ -18,7 +18,7 @@ type sized struct {
 }
 
 func (s sized) Free() (uint64, error) { return s.size, nil }
-func (s sized) Room() osdisk.Room     { return osdisk.Room{Free: s.size, Size: s.size} }
+func (s sized) Space() osdisk.Space   { return osdisk.Space{Free: s.size, Size: s.size} }
 
 func TestSegment_FitsTheDisk(t *testing.T) {
 	c := Config{Log: slog.New(slog.DiscardHandler)}

@@ -20,17 +20,17 @@ const (
 type lagTracker struct {
 	known  bool          // a master is known, so goal and since are valid
 	goal   core.Instance // the highest instance known to be chosen at the time since
-	since  core.Instant
+	since  core.Time
 	behind bool
 }
 
-func (p *lagTracker) observe(now core.Instant, st *replica.Status) {
+func (p *lagTracker) observe(now core.Time, st *replica.Status) {
 	if st.Master == "" && !service.AwaitsReelection(st) {
 		*p = lagTracker{behind: true} // until it has shown otherwise
 		return
 	}
 	if !p.known {
-		p.known, p.goal, p.since = true, st.Heard, now
+		p.known, p.goal, p.since = true, st.HeardCommit, now
 	}
 	took := now.Sub(p.since)
 	if st.Applied < p.goal {
@@ -38,5 +38,5 @@ func (p *lagTracker) observe(now core.Instant, st *replica.Status) {
 		return
 	}
 	p.behind = p.behind && took > caughtUpWithin
-	p.goal, p.since = st.Heard, now
+	p.goal, p.since = st.HeardCommit, now
 }

@@ -14,10 +14,10 @@ import (
 // which it hears of them until the rest takes it no time, and a node that keeps up never is.
 func TestLagTracker_BehindUntilItAppliesQuickly(t *testing.T) {
 	var p lagTracker
-	now := core.Instant(0)
+	now := core.Time(0)
 	look := func(master string, heard, applied core.Instance) bool {
 		now = now.Add(100 * time.Millisecond)
-		p.observe(now, &replica.Status{Master: master, Heard: heard, Applied: applied})
+		p.observe(now, &replica.Status{Master: master, HeardCommit: heard, Applied: applied})
 		return p.behind
 	}
 	require.True(t, look("", 20, 20), "nobody tells it how far the others are")

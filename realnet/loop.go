@@ -29,18 +29,18 @@ type loop struct {
 	setDirectory func(peer.Directory)
 	send         func([]core.Envelope)
 	answer       func([]replica.Answer)
-	now          func() core.Instant
+	now          func() core.Time
 	log          *slog.Logger
 
 	timer   *time.Timer
-	timerAt core.Instant // when the timer fires; Never: it has fired
+	timerAt core.Time // when the timer fires; Never: it has fired
 
 	directory peer.Directory // the last one given to setDirectory
 
-	leadingSince core.Instant // since when the Replica leads; Never: it didn't at the end of the last turn
+	leadingSince core.Time // since when the Replica leads; Never: it didn't at the end of the last turn
 
 	published atomic.Pointer[replica.Status]
-	statusAt  core.Instant
+	statusAt  core.Time
 	lag       lagTracker
 	behind    atomic.Bool  // a copy of lag.behind for other goroutines
 	lastTurn  atomic.Int64 // when the loop turned last, for /livez
@@ -49,7 +49,7 @@ type loop struct {
 	running  [replica.JobKinds]int // jobs that the workers have not yet returned
 	meter    jobMeter
 	sample   atomic.Pointer[storeSample]
-	sampleAt core.Instant // when the next sample is due
+	sampleAt core.Time // when the next sample is due
 }
 
 // storeSample is the published statistics of the store and of background work.
@@ -62,7 +62,7 @@ type storeSample struct {
 const sampleEvery = 100 * time.Millisecond
 
 // newLoop prepares a loop; publish makes a status available from the start.
-func newLoop(r *replica.Replica, mail *mailbox, w *workers, now func() core.Instant, log *slog.Logger) *loop {
+func newLoop(r *replica.Replica, mail *mailbox, w *workers, now func() core.Time, log *slog.Logger) *loop {
 	l := &loop{setVersion: func(byte, core.Instance) {}, setDirectory: func(peer.Directory) {}, directory: peer.Directory{Seats: r.Peers()},
 		r: r, mail: mail, workers: w, now: now, log: log, timerAt: core.Never, leadingSince: core.Never}
 	l.timer = time.NewTimer(time.Hour)
@@ -82,7 +82,7 @@ func (l *loop) run() error {
 	for {
 		l.mail.drain(&in)
 		if in.stop {
-			l.finishJobs(&in, core.Instant(l.lastTurn.Load()))
+			l.finishJobs(&in, core.Time(l.lastTurn.Load()))
 			return nil
 		}
 		now := l.now()
@@ -103,7 +103,7 @@ func (l *loop) run() error {
 
 // leadsSince returns since when the Replica leads, now if it has just begun to, and Never if
 // it doesn't.
-func (l *loop) leadsSince(now core.Instant) core.Instant {
+func (l *loop) leadsSince(now core.Time) core.Time {
 	if !l.r.Leads() {
 		return core.Never
 	}
@@ -112,7 +112,7 @@ func (l *loop) leadsSince(now core.Instant) core.Instant {
 
 // feed gives the inputs to the Replica. Finished jobs come first, so that messages meet the newest
 // durable and applied state. Clients' calls come last, so that they form one batch.
-func (l *loop) feed(in *inputs, now core.Instant) {
+func (l *loop) feed(in *inputs, now core.Time) {
 	l.finishJobs(in, now)
 	for i := range in.messages {
 		if l.directory.Seats[in.messages[i].From].Name == in.senders[i] { // else the seat went to another node meanwhile
@@ -128,7 +128,7 @@ func (l *loop) feed(in *inputs, now core.Instant) {
 }
 
 // finishJobs gives the Replica the results of jobs.
-func (l *loop) finishJobs(in *inputs, now core.Instant) {
+func (l *loop) finishJobs(in *inputs, now core.Time) {
 	for _, j := range in.finished {
 		l.running[j.Kind]--
 		l.r.Finish(now, j)
@@ -178,7 +178,7 @@ func (l *loop) setPeers(seats []core.Peer) {
 // transport has the outcome.
 func (l *loop) meet(name string) <-chan struct{} {
 	done := make(chan struct{})
-	err := l.mail.putTask(func(r *replica.Replica, now core.Instant) {
+	err := l.mail.putTask(func(r *replica.Replica, now core.Time) {
 		if r.Meet(now, name) != core.NoSeat {
 			l.setPeers(r.Peers())
 		}
@@ -195,12 +195,12 @@ func (l *loop) meet(name string) <-chan struct{} {
 func (l *loop) finishLastJobs() {
 	var in inputs
 	l.mail.drain(&in)
-	l.finishJobs(&in, core.Instant(l.lastTurn.Load()))
+	l.finishJobs(&in, core.Time(l.lastTurn.Load()))
 }
 
 // publishDue publishes a status at most every statusEvery, and returns when the
 // loop has to turn at the latest: at wake, or when what it has not published is due.
-func (l *loop) publishDue(now, wake core.Instant) core.Instant {
+func (l *loop) publishDue(now, wake core.Time) core.Time {
 	due := l.statusAt.Add(statusEvery)
 	if now < due {
 		return min(wake, due)
@@ -209,7 +209,7 @@ func (l *loop) publishDue(now, wake core.Instant) core.Instant {
 	return wake
 }
 
-func (l *loop) publish(now core.Instant) {
+func (l *loop) publish(now core.Time) {
 	st := l.r.Status(now)
 	if st.Cluster != l.directory.Cluster || !slices.Equal(st.Members.Retired, l.directory.Retired) {
 		l.directory.Cluster, l.directory.Retired = st.Cluster, st.Members.Retired
@@ -223,13 +223,13 @@ func (l *loop) publish(now core.Instant) {
 
 // sampleStore publishes the store's statistics. It must not race with a job that changes them, so it
 // runs before Flush starts new jobs, and not while an apply job runs.
-func (l *loop) sampleStore(now core.Instant) {
+func (l *loop) sampleStore(now core.Time) {
 	if l.store == nil || now < l.sampleAt || l.running[replica.JobApply] > 0 {
 		return
 	}
 	l.sampleAt = now.Add(sampleEvery)
 	f := &storeSample{Store: l.store.Stats()}
-	f.Store.Points = slices.Clone(f.Store.Points) // the store goes on with its own
+	f.Store.ContentDigests = slices.Clone(f.Store.ContentDigests) // the store goes on with its own
 	jobs := jobsOf(l.published.Load())
 	if l.running[replica.JobCheckpoint] == 0 {
 		if what, done, total := l.store.Progress(); what != "" {
@@ -247,7 +247,7 @@ func (l *loop) sampleStore(now core.Instant) {
 
 // wait sleeps until there is input, or until wake. A timer that is already set
 // to an earlier time stays: setting it costs more than one turn too many.
-func (l *loop) wait(now, wake core.Instant) {
+func (l *loop) wait(now, wake core.Time) {
 	if wake <= now {
 		return
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // loneLoop is a loop around a one-node Replica on a memory disk, not yet running.
-func loneLoop(t *testing.T, now func() core.Instant) *loop {
+func loneLoop(t *testing.T, now func() core.Time) *loop {
 	t.Helper()
 	cfg := Config{ClusterID: "c", Name: "n0", Home: "unused", Nodes: []peer.Node{{Name: "n0", IPs: []string{"::1"}}}}
 	require.NoError(t, cfg.prepare())
@@ -42,7 +42,7 @@ func loneLoop(t *testing.T, now func() core.Instant) *loop {
 func TestLoop_ReadsTheClockAfterTheDrain(t *testing.T) {
 	var l *loop
 	turns, waiting := 0, 0
-	l = loneLoop(t, func() core.Instant {
+	l = loneLoop(t, func() core.Time {
 		if l != nil {
 			turns++
 			l.mail.mu.Lock()
@@ -51,9 +51,9 @@ func TestLoop_ReadsTheClockAfterTheDrain(t *testing.T) {
 		}
 		return machine.BootClock()
 	})
-	var sampled core.Instant
+	var sampled core.Time
 	put := machine.BootClock()
-	require.NoError(t, l.mail.putTask(func(_ *replica.Replica, now core.Instant) {
+	require.NoError(t, l.mail.putTask(func(_ *replica.Replica, now core.Time) {
 		sampled = now
 		l.mail.stop()
 	}))

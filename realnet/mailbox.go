@@ -13,8 +13,8 @@ import (
 type inputs struct {
 	finished []*replica.Job
 	messages []core.Envelope
-	senders  []string                               // senders[i] is the name of the node that sent messages[i]
-	tasks    []func(*replica.Replica, core.Instant) // to run on the loop's goroutine
+	senders  []string                            // senders[i] is the name of the node that sent messages[i]
+	tasks    []func(*replica.Replica, core.Time) // to run on the loop's goroutine
 	calls    []*service.Call
 	stop     bool
 }
@@ -110,7 +110,7 @@ func (m *mailbox) putFinished(j *replica.Job) {
 }
 
 // putTask queues a function to run on the loop's goroutine.
-func (m *mailbox) putTask(f func(*replica.Replica, core.Instant)) error {
+func (m *mailbox) putTask(f func(*replica.Replica, core.Time)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {

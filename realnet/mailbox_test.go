@@ -29,7 +29,7 @@ func TestMailbox_OneWakeUpPerDrain(t *testing.T) {
 	require.False(t, awake(m))
 	require.NoError(t, m.putCalls(callsOf(2, 10)))
 	require.True(t, m.putMessages("n1", make([]core.Envelope, 3), 10))
-	require.NoError(t, m.putTask(func(*replica.Replica, core.Instant) {}))
+	require.NoError(t, m.putTask(func(*replica.Replica, core.Time) {}))
 	m.putFinished(nil)
 	require.True(t, awake(m))
 

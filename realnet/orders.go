@@ -13,12 +13,12 @@ import (
 // must not block: nil for done, else why not.
 
 // order runs give on the loop's goroutine, and calls done when the Replica answers the tag.
-func (s *Server) order(done func(error), give func(r *replica.Replica, now core.Instant, tag any)) {
+func (s *Server) order(done func(error), give func(r *replica.Replica, now core.Time, tag any)) {
 	s.orderSteps(nil, done, give)
 }
 
 // orderSteps is order with a callback for progress.
-func (s *Server) orderSteps(step func(replica.Progress), done func(error), give func(r *replica.Replica, now core.Instant, tag any)) {
+func (s *Server) orderSteps(step func(replica.Progress), done func(error), give func(r *replica.Replica, now core.Time, tag any)) {
 	tag := func(a replica.Answer) {
 		switch {
 		case a.Progress == nil:
@@ -27,14 +27,14 @@ func (s *Server) orderSteps(step func(replica.Progress), done func(error), give 
 			step(*a.Progress)
 		}
 	}
-	if err := s.mail.putTask(func(r *replica.Replica, now core.Instant) { give(r, now, tag) }); err != nil {
+	if err := s.mail.putTask(func(r *replica.Replica, now core.Time) { give(r, now, tag) }); err != nil {
 		done(err)
 	}
 }
 
 // HandOver lets this master hand over to a node; "": to the one that fits best.
 func (s *Server) HandOver(to string, done func(error)) {
-	s.order(done, func(r *replica.Replica, now core.Instant, tag any) {
+	s.order(done, func(r *replica.Replica, now core.Time, tag any) {
 		if !s.postpone(now, func() { s.HandOver(to, done) }) {
 			r.HandOver(now, to, tag)
 		}
@@ -43,7 +43,7 @@ func (s *Server) HandOver(to string, done func(error)) {
 
 // DropMaster makes this master hand over, or step down if no node takes over.
 func (s *Server) DropMaster(done func(error)) {
-	s.order(done, func(r *replica.Replica, now core.Instant, tag any) {
+	s.order(done, func(r *replica.Replica, now core.Time, tag any) {
 		if !s.postpone(now, func() { s.DropMaster(done) }) {
 			r.DropMaster(now, tag)
 		}
@@ -53,7 +53,7 @@ func (s *Server) DropMaster(done func(error)) {
 // postpone delays an order to give up mastership until this node has led for a lease period, and
 // reports whether it did. Otherwise repeated orders could depose each master before it serves a
 // client. It runs on the loop's goroutine.
-func (s *Server) postpone(now core.Instant, again func()) bool {
+func (s *Server) postpone(now core.Time, again func()) bool {
 	since := s.loop.leadsSince(now)
 	left := since.Add(s.cfg.LeasePeriod).Sub(now)
 	if since == core.Never || left <= 0 {
@@ -65,29 +65,29 @@ func (s *Server) postpone(now core.Instant, again func()) bool {
 
 // Waive takes a datacentre out of the locality rule, or back in.
 func (s *Server) Waive(datacentre string, waived bool, done func(error)) {
-	s.order(done, func(r *replica.Replica, now core.Instant, tag any) { r.Waive(now, datacentre, waived, tag) })
+	s.order(done, func(r *replica.Replica, now core.Time, tag any) { r.Waive(now, datacentre, waived, tag) })
 }
 
 // ChangeMembers gives an order about members, or asks how far it is: a *replica.Pending says
 // that it is to be repeated.
 func (s *Server) ChangeMembers(o core.Order, done func(error)) {
-	s.order(done, func(r *replica.Replica, now core.Instant, tag any) { r.ChangeMembers(now, o, tag) })
+	s.order(done, func(r *replica.Replica, now core.Time, tag any) { r.ChangeMembers(now, o, tag) })
 }
 
 // Checkpoint writes what is applied to the store's pages.
 func (s *Server) Checkpoint(done func(error)) {
-	s.order(done, func(r *replica.Replica, _ core.Instant, tag any) { r.Checkpoint(tag) })
+	s.order(done, func(r *replica.Replica, _ core.Time, tag any) { r.Checkpoint(tag) })
 }
 
 // Collapse writes two checkpoints, and then removes all but keep files of the log, unless they are
 // still needed. The first call of step announces the number of steps.
 func (s *Server) Collapse(keep int, step func(replica.Progress), done func(error)) {
-	s.orderSteps(step, done, func(r *replica.Replica, _ core.Instant, tag any) { r.Collapse(keep, tag) })
+	s.orderSteps(step, done, func(r *replica.Replica, _ core.Time, tag any) { r.Collapse(keep, tag) })
 }
 
 // prepareStop hands over and writes what is applied.
 func (s *Server) prepareStop(done func(error)) {
-	s.order(done, func(r *replica.Replica, now core.Instant, tag any) { r.Stop(now, tag) })
+	s.order(done, func(r *replica.Replica, now core.Time, tag any) { r.Stop(now, tag) })
 }
 
 // Await gives an order and waits for its end.
@@ -107,7 +107,7 @@ func (s *Server) Await(ctx context.Context, give func(done func(error))) error {
 // onLoop runs f on the loop's goroutine and waits for it, or until cancel is closed.
 func (s *Server) onLoop(cancel <-chan struct{}, f func()) error {
 	done := make(chan struct{})
-	if err := s.mail.putTask(func(*replica.Replica, core.Instant) { f(); close(done) }); err != nil {
+	if err := s.mail.putTask(func(*replica.Replica, core.Time) { f(); close(done) }); err != nil {
 		return err
 	}
 	select {

@@ -31,7 +31,7 @@ func foundedTrio(t *testing.T, n int, edit func(int, *Config)) *trio {
 			edit(i, c)
 		}
 	})
-	tr.everywhere("the addresses in the log", func(s *Server) bool { return s.Status().Members.At != 0 })
+	tr.everywhere("the addresses in the log", func(s *Server) bool { return s.Status().Members.Instance != 0 })
 	return tr
 }
 
@@ -65,7 +65,7 @@ func (tr *trio) insist(verb core.Verb, i int, old string) {
 	order := core.Order{Verb: verb, Node: core.Member{Name: tr.nodes[i].Name, Address: tr.nodes[i].LogAddress()}, Old: old, Repeated: true}
 	err, done := errors.New("not asked"), make(chan error, 1)
 	for end := time.Now().Add(nettest.Patience); err != nil && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-		require.NoError(tr.t, tr.servers[tr.master()].mail.putTask(func(r *replica.Replica, now core.Instant) {
+		require.NoError(tr.t, tr.servers[tr.master()].mail.putTask(func(r *replica.Replica, now core.Time) {
 			r.ChangeMembers(now, order, func(a replica.Answer) { done <- a.Err })
 		}))
 		err = <-done
@@ -245,7 +245,7 @@ func TestPeers_ClientsWaitWhileTheirMasterIsElectedAgain(t *testing.T) {
 	tr := foundedTrio(t, 3, func(_ int, c *Config) { c.LeasePeriod, c.Master = testLease, "n0" })
 	s := tr.servers[tr.master()]
 	var held []core.Envelope
-	onLoop := func(f func()) { require.NoError(t, s.mail.putTask(func(*replica.Replica, core.Instant) { f() })) }
+	onLoop := func(f func()) { require.NoError(t, s.mail.putTask(func(*replica.Replica, core.Time) { f() })) }
 	onLoop(func() {
 		s.loop.send = func(envs []core.Envelope) {
 			for _, e := range envs {
@@ -258,7 +258,7 @@ func TestPeers_ClientsWaitWhileTheirMasterIsElectedAgain(t *testing.T) {
 		}
 	})
 	nettest.Eventually(t, "the master stands again", func() bool {
-		_ = s.mail.putTask(func(r *replica.Replica, now core.Instant) {
+		_ = s.mail.putTask(func(r *replica.Replica, now core.Time) {
 			r.ChangeMembers(now, core.Order{Verb: core.VerbRemove, Node: core.Member{Name: "n2"}, Repeated: true}, func(replica.Answer) {})
 		})
 		return s.Status().Role == core.RoleCandidate

@@ -45,14 +45,14 @@ func (c *Config) fitMemory(limit int64, from string) (uses int64, err error) {
 		return 0, fmt.Errorf("realnet: a node needs %d MiB of memory, and %s leaves it %d MiB: allow it %d MiB or more",
 			minMemory>>20, from, limit>>20, (minMemory+minMemory/(outsideHeap-1))>>20+1)
 	}
-	orDefault64(&c.StoreCache, DefaultCache)
+	orDefault64(&c.StoreCache, DefaultStoreCache)
 	wanted := c.StoreCache + memoryOverhead
 	if limit >= wanted {
 		c.Log.Info("memory", "node", c.Name, "uses_mib", wanted>>20, "store_cache_mib", c.StoreCache>>20)
 		return wanted, nil
 	}
 	c.StoreCache = min(c.StoreCache, max(limit-memoryOverhead, limit/4))
-	c.Limits.Scarcity = int((DefaultCache + memoryOverhead + limit - 1) / limit)
+	c.Limits.Scarcity = int((DefaultStoreCache + memoryOverhead + limit - 1) / limit)
 	c.Log.Warn("the node does with less memory than it would like", "node", c.Name, "limit", from, "uses_mib", limit>>20,
 		"wants_mib", wanted>>20, "store_cache_mib", c.StoreCache>>20)
 	return limit, nil

@@ -44,7 +44,7 @@ func TestMemory_TooLittleIsSaidAtTheStart(t *testing.T) {
 
 // Clients may take all of each at once, while a checkpoint is written and the next one fills.
 func TestMemory_HasRoomForAllThatIsBounded(t *testing.T) {
-	require.LessOrEqual(t, 2*kvstore.DefaultFreezeBytes+service.MaxMemory, memoryOverhead)
+	require.LessOrEqual(t, 2*kvstore.DefaultCheckpointBytes+service.MaxMemory, memoryOverhead)
 }
 
 // Clients that take all file descriptors would end the node: its log needs one for each

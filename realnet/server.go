@@ -106,8 +106,8 @@ func (s *Server) openStore() (*kvstore.Store, error) {
 		return nil, err
 	}
 	store, err := kvstore.Open(kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: tree.NewCache(s.cfg.StoreCache),
-		Functions: s.cfg.Functions, FreezeEntries: uint64(s.cfg.CheckpointEntries), FreezeBytes: uint64(s.cfg.CheckpointBytes),
-		TablesPerPoint: uint64(s.cfg.Limits.Scarcity)})
+		Functions: s.cfg.Functions, CheckpointEntries: uint64(s.cfg.CheckpointEntries), CheckpointBytes: uint64(s.cfg.CheckpointBytes),
+		MemtablesPerPoint: uint64(s.cfg.Limits.Scarcity)})
 	if err != nil {
 		return nil, fmt.Errorf("realnet: store in %s: %w", s.cfg.resolve(s.cfg.StoreDir), err)
 	}
@@ -123,10 +123,10 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 	}
 	r, err := replica.Open(replica.Config{
 		Core: s.cfg.coreConfig(binary.LittleEndian.Uint64(seed[:])), Dir: ".",
-		SegmentBytes: segment, MaxEntries: s.cfg.TLogMaxEntries, Preallocate: min(preallocate, segment/4),
+		TLogMaxSize: segment, TLogMaxEntries: s.cfg.TLogMaxEntries, Preallocate: min(preallocate, segment/4),
 		Compress: !s.cfg.NoCompression, Reserve: reserveSegments * segment,
 		Retention:        tlog.Retention{Bytes: s.cfg.RetentionBytes, Entries: s.cfg.RetentionEntries},
-		CacheBytes:       int64(s.cfg.Limits.Scale(tlog.DefaultCacheBytes)),
+		LogCacheBytes:    int64(s.cfg.Limits.Scale(tlog.DefaultCacheBytes)),
 		Limits:           replica.Limits{Bytes: s.cfg.Limits.Scale(replica.MaxQueuedBytes), Log: s.cfg.Limits.Scale(replica.MaxUnwrittenBytes)},
 		CheckpointPeriod: s.cfg.CheckpointPeriod, ReadOnly: s.cfg.ReadOnly, Rand: random,
 	}, s.logDisk, s.store, machine.BootClock())
@@ -148,7 +148,7 @@ func random(b []byte) { _, _ = crand.Read(b) }
 
 // start starts the workers, the three ports and the loop.
 func (s *Server) start(ls *listeners) {
-	s.cfg.Log, s.endLog = machine.StartLines(s.cfg.Log)
+	s.cfg.Log, s.endLog = machine.StartAsyncLog(s.cfg.Log)
 	s.backups = newBackups(s.storeDisk)
 	s.clientAddrs, s.peerAddrs = addrsOf(ls.client), addrsOf(ls.peer)
 	s.workers = startWorkers(s.mail.putFinished)

@@ -117,7 +117,7 @@ func (tr *trio) converged(n int) {
 			if first == nil {
 				first = &p
 			}
-			if p.KeyCount != uint64(n) || p.At != first.At || p.ContentDigest != first.ContentDigest || p.Chain != first.Chain {
+			if p.KeyCount != uint64(n) || p.Instance != first.Instance || p.ContentDigest != first.ContentDigest || p.Chain != first.Chain {
 				return false
 			}
 		}
@@ -313,7 +313,7 @@ func TestAdmin_StatusAndLiveness(t *testing.T) {
 	nettest.Eventually(t, "the status shows the writes", func() bool {
 		_, body = get("/statusz")
 		p = admin.StatusPage{}
-		return json.Unmarshal([]byte(body), &p) == nil && p.Counters["updates"] == 3 && p.Applied == p.At
+		return json.Unmarshal([]byte(body), &p) == nil && p.Counters["updates"] == 3 && p.Applied == p.Instance
 	})
 	require.Equal(t, "n0", p.Name)
 	require.Equal(t, "master", p.Role)

@@ -50,7 +50,7 @@ func (s *splitDisk) Open(path string) (disk.File, error) {
 
 // minArchiveSpace is what must be free on the disk of the compressed segments before another
 // one is made there, in bytes: the store may share it.
-const minArchiveSpace = 2 * replica.DefaultSegmentBytes
+const minArchiveSpace = 2 * replica.DefaultTLogMaxSize
 
 // Create implements disk.Disk. A segment that finds no space among the compressed ones
 // stays as it is; that is no disk.ErrFull, for the log itself has space.

@@ -86,7 +86,7 @@ func TestSplit_AFullArchiveStopsCompressionOnly(t *testing.T) {
 // A log on a split disk keeps its compressed segments apart, and finds them.
 func TestSplit_HoldsALog(t *testing.T) {
 	s, log, archive := newSplit(t)
-	o := tlog.Options{Dir: ".", ClusterID: "ricky", Node: "n0", Rand: random, Compress: true, MaxEntries: 4, SegmentBytes: 1 << 20}
+	o := tlog.Options{Dir: ".", ClusterID: "ricky", Node: "n0", Rand: random, Compress: true, TLogMaxEntries: 4, TLogMaxSize: 1 << 20}
 	l, _, err := tlog.Open(s, o)
 	require.NoError(t, err)
 	for i := range core.Instance(40) {

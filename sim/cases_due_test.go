@@ -32,7 +32,7 @@ func secondLook(news func(*replica.Output)) func(bool) *oracle.Violation {
 // Cases of bounded-backlog: what a turn sends after one input.
 var sameCases = []oracle.Case{
 	{Flaw: "a refusal goes out again and again", Play: said(&core.Nack{}, &core.Nack{Promised: core.Ballot{Round: 1}})},
-	{Flaw: "so does a question", Play: said(&core.Ask{From: 7}, &core.Ask{From: 8})},
+	{Flaw: "so does a question", Play: said(&core.PreVote{From: 7}, &core.PreVote{From: 8})},
 }
 
 // said is a case in which six messages are alike if flawed, and else only five of them.

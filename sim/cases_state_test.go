@@ -76,7 +76,7 @@ var digestCases = []oracle.Case{
 	}},
 	{Flaw: "two content digests at one freeze point", Play: func(flawed bool) *oracle.Violation {
 		d := oracle.Digests{}
-		mark := core.Mark{Instance: 7, Kind: core.MarkContent, Sum: [16]byte{1}}
+		mark := core.Digest{Instance: 7, Kind: core.DigestContent, Sum: [16]byte{1}}
 		other := mark
 		other.Sum[15] = oracle.Pick[byte](flawed, 1, 0)
 		return oracle.FirstOf(d.Mark(0, mark), d.Mark(1, other))
@@ -87,13 +87,13 @@ var digestCases = []oracle.Case{
 		v := stateOf(oracle.Pick(flawed, oracle.Set("b"), oracle.Set("a")))
 		chain := v.Chain()
 		content := (&oracle.Digests{Reference: &oracle.Reference{Ghost: oracle.ChosenValues(oracle.Pick(flawed, oracle.Set("b"), oracle.Set("a")))}}).Content(1)
-		return oracle.FirstOf(d.Mark(0, core.Mark{Instance: 1, Kind: core.MarkContent, Sum: content}),
-			d.Mark(0, core.Mark{Instance: 1, Kind: core.MarkChain, Sum: [16]byte(chain[:16])}))
+		return oracle.FirstOf(d.Mark(0, core.Digest{Instance: 1, Kind: core.DigestContent, Sum: content}),
+			d.Mark(0, core.Digest{Instance: 1, Kind: core.DigestChain, Sum: [16]byte(chain[:16])}))
 	}},
 	{Flaw: "two chains at one mark", Play: func(flawed bool) *oracle.Violation {
 		d := oracle.Digests{}
-		return oracle.FirstOf(d.Mark(0, core.Mark{Instance: 7, Kind: core.MarkChain, Sum: [16]byte{1}}),
-			d.Mark(1, core.Mark{Instance: 7, Kind: core.MarkChain, Sum: [16]byte{oracle.Pick[byte](flawed, 2, 1)}}))
+		return oracle.FirstOf(d.Mark(0, core.Digest{Instance: 7, Kind: core.DigestChain, Sum: [16]byte{1}}),
+			d.Mark(1, core.Digest{Instance: 7, Kind: core.DigestChain, Sum: [16]byte{oracle.Pick[byte](flawed, 2, 1)}}))
 	}},
 }
 

@@ -83,7 +83,7 @@ var transferCases = []oracle.Case{
 	{Flaw: "a peer that is gone is awaited", Play: func(flawed bool) *oracle.Violation {
 		const period, fifth = 2 * time.Second, 400 * time.Millisecond
 		var a rules.Awaited
-		first, second := a.Most(7, core.Instant(period), period, 0), a.Most(7, core.Instant(period+fifth), period, 0)
+		first, second := a.Most(7, core.Time(period), period, 0), a.Most(7, core.Time(period+fifth), period, 0)
 		return oracle.FirstOf(rules.AsksAgain(0, fifth, first), rules.AsksAgain(0, oracle.Pick(flawed, 3*fifth, 2*fifth), second))
 	}},
 	{Flaw: "a node whose log has all it needs waits for a snapshot", Play: func(flawed bool) *oracle.Violation {
@@ -99,18 +99,18 @@ var transferCases = []oracle.Case{
 	}},
 	{Flaw: "a master that gave up stands at once", Play: func(flawed bool) *oracle.Violation {
 		a, period := new(oracle.Abstains), time.Second
-		at := core.Instant(oracle.Pick(flawed, time.Second, 2*time.Second))
+		at := core.Time(oracle.Pick(flawed, time.Second, 2*time.Second))
 		return oracle.FirstOf(a.Traced(0, 1, 0, period, false, &core.Event{Action: core.ActDrop}), a.Traced(0, 1, at, period, false, &core.Event{Action: core.ActStart}))
 	}},
 	{Flaw: "a preferred node that gets nothing done wants to lead as soon as ever", Play: func(flawed bool) *oracle.Violation {
 		w := &oracle.Wishes{}
-		for at := range core.Instant(2) {
+		for at := range core.Time(2) {
 			w.Traced(0, 1, at, &core.Event{Action: core.ActStart})
 		}
 		if !flawed {
 			w.Traced(0, 1, 2, &core.Event{Action: core.ActCommit})
 		}
-		return w.Says(0, core.Instant(3*time.Second), time.Second, &core.HeartbeatReply{Wants: true})
+		return w.Says(0, core.Time(3*time.Second), time.Second, &core.HeartbeatReply{WantsToLead: true})
 	}},
 }
 

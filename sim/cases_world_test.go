@@ -243,7 +243,7 @@ var refusalCases = []oracle.Case{
 		s := NewStage(StageOptions(3))
 		m := s.Boot()
 		if r := s.Give(m, cluster.CheckpointNow, nil); flawed {
-			r.Order = func(*replica.Replica, core.Instant, any) {} // it is lost
+			r.Order = func(*replica.Replica, core.Time, any) {} // it is lost
 		}
 		s.Wait(50)
 		return m.Ignores()
@@ -465,7 +465,7 @@ var boundsCases = []oracle.Case{
 	{Flaw: "a process waits for the end of a job, and none is out", Play: func(flawed bool) *oracle.Violation { return rules.Endless(0, flawed) }},
 	{Flaw: "a process waits for room in memory that is there", Play: func(flawed bool) *oracle.Violation { return rules.InVain(0, true, !flawed) }},
 	{Flaw: "a log is kept for peers that it can't feed any more", Play: func(flawed bool) *oracle.Violation {
-		return rules.Frees(0, replica.Status{Checkpoint: 50, Older: 50, Kept: oracle.Pick[core.Instance](flawed, 20, 51)})
+		return rules.Frees(0, replica.Status{Checkpoint: 50, OlderCheckpoint: 50, LogNeededFrom: oracle.Pick[core.Instance](flawed, 20, 51)})
 	}},
 	{Flaw: "a snapshot takes its place while something is applied", Play: func(flawed bool) *oracle.Violation {
 		r := new(cluster.RunningJob)

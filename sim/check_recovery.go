@@ -80,7 +80,7 @@ func openImage(n *cluster.Node, d *simdisk.Mem, store core.StateMachine) (*tlog.
 func imageOptions(n *cluster.Node, store core.StateMachine) tlog.Options {
 	dice := choice.NamedStream(n.W.Seed, "recovery check")
 	o := tlog.Options{Dir: cluster.LogDir, ClusterID: oracle.ClusterID, Node: config.NodeName(n.Seat), Rand: dice.Fill}
-	o.Beside(store)
+	o.SetStateMachine(store)
 	return o
 }
 

@@ -142,7 +142,7 @@ func (c *checks) ServedLocal(n *cluster.Node, v *kvstore.View, i core.Instance) 
 }
 
 // Marked judges a digest that a node's store tells.
-func (c *checks) Marked(n *cluster.Node, m core.Mark) {
+func (c *checks) Marked(n *cluster.Node, m core.Digest) {
 	if !n.Astray {
 		c.w.Report(c.Digests.Mark(n.Seat, m))
 	}
@@ -173,7 +173,7 @@ func (c *checks) Overdue() {
 // Traced takes in a spec action that a node took, with its state after it.
 func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 	w := c.w
-	w.FoldWord(uint64(e.Action)<<56 ^ uint64(e.Instance)<<8 ^ uint64(n.Seat) ^ e.Digest ^ uint64(e.Commit)<<32)
+	w.FoldWord(uint64(e.Action)<<56 ^ uint64(e.Instance)<<8 ^ uint64(n.Seat) ^ e.ValueHash ^ uint64(e.Commit)<<32)
 	c.w.Report(c.Commits.Observed(n.Seat, e.Commit))
 	c.w.Report(c.Steps.Took(n.Seat, n.Ledger.VotesAt(c.Steps.Deciding(n.Seat)), n.Clk.At(w.Now), e))
 	c.w.Report(c.HandOvers.Traced(n.Seat, n.Life, e))

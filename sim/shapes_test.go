@@ -105,7 +105,7 @@ func TestGroupsOfKindsAreStopped(t *testing.T) {
 		pass    []core.Message
 	}{
 		{config.FaultAccepts, []core.Message{accept}, []core.Message{&core.Accept{}, &core.Heartbeat{}, &core.Accepted{}}},
-		{config.FaultHeartbeats, []core.Message{&core.Heartbeat{}, &core.HeartbeatReply{}}, []core.Message{accept, &core.Accept{}, &core.Ask{}}},
+		{config.FaultHeartbeats, []core.Message{&core.Heartbeat{}, &core.HeartbeatReply{}}, []core.Message{accept, &core.Accept{}, &core.PreVote{}}},
 		{config.FaultVotes, []core.Message{&core.Accepted{}, &core.Chosen{}}, []core.Message{accept, &core.Promise{}, &core.Heartbeat{}}},
 	} {
 		w := newWires(choice.Schedule(nil), nil)

@@ -303,7 +303,7 @@ func statusCells(s *nodeStatus) []string {
 	}
 	at, keys := "-", "-"
 	if p.Chain != "" { // else it did not show its state
-		at, keys = strconv.FormatUint(p.At, 10), strconv.FormatUint(p.KeyCount, 10)
+		at, keys = strconv.FormatUint(p.Instance, 10), strconv.FormatUint(p.KeyCount, 10)
 	}
 	return []string{p.Name, p.Role, master, strconv.FormatUint(p.Commit, 10), strconv.FormatUint(p.Applied, 10),
 		at, keys, shortDigest(p.ContentDigest), versions(p), notes(p)}

@@ -54,7 +54,7 @@ it ends early, load the same file again: what was stored is stored once more.
 			}
 			defer func() { _ = f.Close() }() // it was only read
 			var begin [8]byte
-			if n, _ := f.ReadAt(begin[:], 0); tree.Begins(begin[:n]) { // a pipe can't be a store
+			if n, _ := f.ReadAt(begin[:], 0); tree.HasMagic(begin[:n]) { // a pipe can't be a store
 				return a.load(cmd.Context(), args[0], a.dumpOfStore(args[0]), func(int) {})
 			}
 			if err := checkWhole(f); err != nil {
@@ -101,7 +101,7 @@ func refuseBinaryInput(in *bufio.Reader) error {
 			return fmt.Errorf("it is compressed: unpack it first (%s)", unpack)
 		}
 	}
-	if tree.Begins(begin) {
+	if tree.HasMagic(begin) {
 		return errors.New("it is a backup, which can't be read from a pipe: write it to a file, and load that")
 	}
 	return nil

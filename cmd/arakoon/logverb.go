@@ -164,7 +164,7 @@ func segmentNote(s *tlog.SegmentInfo) string {
 func segmentObject(s *tlog.SegmentInfo) object {
 	return object{"file": s.Name, "number": s.Number, "kind": s.Kind, "first": s.First, "last": s.Last, "entries": s.Entries,
 		"batches": s.Batches, "size_bytes": s.Bytes, "uncompressed_bytes": s.Length, "follows": s.Follows, "replaces": s.Replaces,
-		"sealed": s.Sealed, "counts": s.Counts, "damage": orEmpty(s.Damage)}
+		"sealed": s.KnownSynced, "counts": s.Counts, "damage": orEmpty(s.Damage)}
 }
 
 func (a *app) verifyLog(d *offline.Disk) error {

@@ -68,7 +68,7 @@ from --config, also its learners that are no members.`,
 
 func (a *app) printMembers(ms *client.Membership) error {
 	if a.isJSON() {
-		return a.json(object{"source": ms.Source, "master": ms.Master, "cluster_incarnation": ms.Cluster, "at": ms.At, "epoch": ms.Epoch,
+		return a.json(object{"source": ms.Source, "master": ms.Master, "cluster_incarnation": ms.Cluster, "at": ms.Instance, "epoch": ms.Epoch,
 			"voters": ms.Voters, "needed": ms.Needed, "changing": ms.Changing, "members": ms.Members})
 	}
 	t := a.table("NODE", "VOTES", "MEMBER", "DISK", "ADDRESS", "DATACENTRE", "NOTE")

@@ -143,16 +143,16 @@ func problem(err error) error { return fmt.Errorf("problem: %w", err) }
 // the working directory.
 func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodeLog) (realnet.Config, error) {
 	c := realnet.Config{
-		ClusterID: cfg.ClusterID, ClusterIncarnation: cfg.Incarnation, Name: n.Name,
+		ClusterID: cfg.ClusterID, ClusterIncarnation: cfg.ClusterIncarnation, Name: n.Name,
 		LeasePeriod: cfg.LeasePeriod, BootstrapWithout: o.without, ReadOnly: cfg.ReadOnly,
 		Rule: cfg.Rule, Master: cfg.Master, Preferred: cfg.Preferred, StableFor: cfg.StableFor,
 		TLogMaxSize: cfg.TLogMaxSize, TLogMaxEntries: cfg.TLogMaxEntries, Log: log.Logger,
 		StoreCache: n.StoreCache, StoreFile: n.StoreFile(),
 		CheckpointEntries: cfg.CheckpointEntries, CheckpointBytes: cfg.CheckpointBytes, CheckpointPeriod: cfg.CheckpointPeriod,
-		RetentionBytes: cfg.Retention, RetentionEntries: cfg.RetentionEntries, NoCompression: n.NoCompression,
+		RetentionBytes: cfg.RetentionBytes, RetentionEntries: cfg.RetentionEntries, NoCompression: n.NoCompression,
 	}
 	if c.StoreCache == 0 {
-		c.StoreCache = realnet.DefaultCache
+		c.StoreCache = realnet.DefaultStoreCache
 	}
 	for _, d := range []struct {
 		path string

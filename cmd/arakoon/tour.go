@@ -115,7 +115,7 @@ func (t *tour) walk(ctx context.Context) (string, error) {
 	if int(page.KeyCount) < len(t.written) {
 		return "", fmt.Errorf("the nodes hold %d keys, %d were acknowledged", page.KeyCount, len(t.written))
 	}
-	t.say("all three nodes hold the same %d keys at instance %d, content digest %s", page.KeyCount, page.At, page.ContentDigest)
+	t.say("all three nodes hold the same %d keys at instance %d, content digest %s", page.KeyCount, page.Instance, page.ContentDigest)
 	return fmt.Sprintf("digest=%s new_master=%s", shortDigest(page.ContentDigest), next), nil
 }
 

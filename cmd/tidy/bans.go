@@ -45,7 +45,7 @@ var bannedFuncs = []struct {
 	reason string
 }{
 	{"time", []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "Tick", "NewTimer", "NewTicker"},
-		"time comes in as an Instant"},
+		"time comes in as a core.Time"},
 	{"math/rand/v2", []string{"Int", "IntN", "Int32", "Int32N", "Int64", "Int64N", "Uint", "UintN", "Uint32", "Uint32N",
 		"Uint64", "Uint64N", "Float32", "Float64", "NormFloat64", "ExpFloat64", "N", "Perm", "Shuffle"},
 		"random numbers are named streams of the seed"},

@@ -28,13 +28,31 @@ const maxMeanings = 2
 
 // meanings lists declarations that share a name because they mean the same: "package.Type" for a
 // field or method, "package" for the rest.
-var meanings = []struct{ name, meaning, owners string }{}
+var meanings = []struct{ name, meaning, owners string }{
+	{"add", "put into a collection", "client.Sequence cluster.Cluster core.Import guard.Admission kvstore.emptyRanges kvstore.snapshotImport route.Table tlog.cache tlog.index tlog.queue tree.Builder tree.allocator tree.branchBuilder tree.leafBuilder"},
+	{"add", "sum", "core.Time tree.Digest"},
+	{"admin", "the admin port", "realnet.Server realnet.listeners"},
+	{"after", "behind this key", "client.Span core.Import core.SnapshotChunk core.SnapshotFetch kvstore.snapshotImport"},
+	{"call", "a client's request in flight", "client service"},
+	{"cursor", "iterator over keys", "kvstore tree tree.Root"},
+	{"export", "a checkpoint that is read for a peer", "core core.StateMachine kvstore kvstore.Store"},
+	{"frame", "unit on the network", "client.call client.request"},
+	{"from", "first instance of a range", "core.Accept core.Change core.Feed core.Fetch core.PreVote core.Prepare core.Promise core.election replica.feedProgress replica.replay tlog.ReadJob"},
+	{"from", "sender", "core.Envelope core.Event core.SnapshotSource core.leap handshake.Hello replica.InstallStatus"},
+	{"install", "putting a snapshot in place", "core.Effects replica.Status"},
+	{"installed", "came by a snapshot", "admin.SnapshotPage core core.StateMachine kvstore.Store tlog.Options tree.Meta"},
+	{"note", "remark for people", "client.Member"},
+	{"source", "node that data comes from", "client.Membership core.learner prove replica.installer"},
+	{"space", "free disk space", "osdisk osdisk.Disk realnet.spaceReporter replica.Replica tlog tlog.Log"},
+	{"take", "next bytes of a byte reader", "wire.replyReader wire.stepReader"},
+	{"verdict", "the result of comparing digests", "core core.Node core.digestTable replica.Replica replica.Status"},
+}
 
 // replaced are words that no name has in it, since the field has another.
 var replaced = map[string]string{
 	"instant": "time", "stand": "campaign", "stands": "campaigns", "stander": "electable", "standers": "electable",
 	"heir": "progress", "heirs": "progress", "vain": "failed, silent", "farewell": "release notice", "bye": "release notice",
-	"lift": "ballot bump", "seal": "sync marker", "sealed": "sync marker", "frozen": "immutable", "account": "recovery", "sight": "damage sum",
+	"lift": "ballot bump", "seal": "sync marker", "sealed": "sync marker", "frozen": "immutable", "account": "recovery", "sight": "fingerprint",
 	"most": "max", "least": "min", "ticket": "request id", "tickets": "request ids", "room": "slots, quota, space, buffer",
 }
 

@@ -27,7 +27,7 @@ import (
 const (
 	HeaderSize = 12
 	MaxBody    = 64 << 20 // bytes behind the header
-	Soft       = 4 << 20  // a frame this long takes no further message
+	SoftLimit  = 4 << 20  // a frame this long takes no further message
 )
 
 // What can be wrong with a peer's bytes; test with errors.Is. A message that is no

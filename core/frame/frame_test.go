@@ -200,22 +200,22 @@ func TestReader_TellsTheAddresseeAndSkips(t *testing.T) {
 		require.Equal(t, len(f)-HeaderSize, size)
 		require.Equal(t, core.Incarnation{byte(i + 1)}, to)
 		if i < 2 {
-			require.NoError(t, r.PassOver(MaxBody, nil))
+			require.NoError(t, r.Discard(MaxBody, nil))
 		}
 	}
 	_, err := r.Next(1)
 	require.NoError(t, err)
-	require.ErrorIs(t, r.PassOver(MaxBody, nil), io.EOF)
+	require.ErrorIs(t, r.Discard(MaxBody, nil), io.EOF)
 
 	r = NewReader(bytes.NewReader(long), MaxBody)
 	pieces := 0
-	require.NoError(t, r.PassOver(100<<10, func() bool { pieces++; return true }))
+	require.NoError(t, r.Discard(100<<10, func() bool { pieces++; return true }))
 	require.InDelta(t, 8, pieces, 2)
 	r = NewReader(bytes.NewReader(long), MaxBody)
-	require.Error(t, r.PassOver(100<<10, func() bool { return false }))
+	require.Error(t, r.Discard(100<<10, func() bool { return false }))
 
 	r = NewReader(bytes.NewReader(long[:len(long)-1]), MaxBody)
-	require.ErrorIs(t, r.PassOver(MaxBody, nil), io.ErrUnexpectedEOF)
+	require.ErrorIs(t, r.Discard(MaxBody, nil), io.ErrUnexpectedEOF)
 }
 
 func TestEnvelopes_GetTheSeatsOfTheConnection(t *testing.T) {

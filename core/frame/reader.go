@@ -55,9 +55,9 @@ func (f *Reader) Addressee() (size int, to core.Incarnation, err error) {
 	return size, to, nil
 }
 
-// PassOver discards the next frame without allocating memory for it. After every interval bytes
+// Discard discards the next frame without allocating memory for it. After every interval bytes
 // it calls proceed, and fails if that returns false.
-func (f *Reader) PassOver(interval int, proceed func() bool) error {
+func (f *Reader) Discard(interval int, proceed func() bool) error {
 	if err := f.await(HeaderSize); err != nil {
 		return err
 	}

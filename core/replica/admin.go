@@ -9,8 +9,8 @@ import (
 
 // adminOrders holds the requests of operators that take a while.
 type adminOrders struct {
-	byID        map[core.Ticket]any // tags of the orders that await the node's Outcome; a *handOver for a hand-over
-	handOvers   []*handOver         // to be tried again
+	byID        map[core.RequestID]any // tags of the orders that await the node's Outcome; a *handOver for a hand-over
+	handOvers   []*handOver            // to be tried again
 	checkpoints []checkpointWait
 	collapse    *collapse
 }
@@ -37,14 +37,14 @@ type collapseOrder struct {
 }
 
 // Waive takes a datacentre out of the locality rule, or back in.
-func (r *Replica) Waive(now core.Instant, datacentre string, waived bool, tag any) {
-	r.step(now, core.Waive{Datacentre: datacentre, Waived: waived, Ticket: r.registerOrder(tag)})
+func (r *Replica) Waive(now core.Time, datacentre string, waived bool, tag any) {
+	r.step(now, core.Waive{Datacentre: datacentre, Waived: waived, RequestID: r.registerOrder(tag)})
 }
 
 // ChangeMembers takes the next step towards an order, and answers at once: without an error if it
 // is done, with a *Pending if it is to be repeated, else with why it is refused.
-func (r *Replica) ChangeMembers(now core.Instant, order core.Order, tag any) {
-	r.step(now, core.ChangeMembers{Order: order, Ticket: r.registerOrder(tag)})
+func (r *Replica) ChangeMembers(now core.Time, order core.Order, tag any) {
+	r.step(now, core.ChangeMembers{Order: order, RequestID: r.registerOrder(tag)})
 }
 
 // Pending is the answer to an order that is under way.
@@ -69,18 +69,18 @@ func RefusedFor(err error, reason core.Reason) bool {
 }
 
 // registerOrder gives an operator's order a request id, by which onOutcome finds its tag.
-func (r *Replica) registerOrder(tag any) core.Ticket {
+func (r *Replica) registerOrder(tag any) core.RequestID {
 	r.proposals.lastID++
 	r.orders.byID[r.proposals.lastID] = tag
 	return r.proposals.lastID
 }
 
-func (r *Replica) onOutcome(now core.Instant, o core.Outcome) {
-	tag, ok := r.orders.byID[o.Ticket]
+func (r *Replica) onOutcome(now core.Time, o core.Outcome) {
+	tag, ok := r.orders.byID[o.RequestID]
 	if !ok {
 		return
 	}
-	delete(r.orders.byID, o.Ticket)
+	delete(r.orders.byID, o.RequestID)
 	var err error
 	if o.Reason == core.ReasonPending {
 		err = &Pending{o.Text}
@@ -124,7 +124,7 @@ func (r *Replica) Collapse(leave int, tag any) {
 }
 
 // tickAdmin drives the checkpoints that operators wait for.
-func (r *Replica) tickAdmin(now core.Instant) {
+func (r *Replica) tickAdmin(now core.Time) {
 	if r.rebuilding && r.stopping.begun { // a stopping node fetches no snapshot, so there is nothing to write
 		r.answerCheckpoints()
 	}
@@ -146,7 +146,7 @@ func (r *Replica) tickAdmin(now core.Instant) {
 	}
 	clear(r.orders.checkpoints[len(left):])
 	r.orders.checkpoints = left
-	if len(left) == 0 || r.sm.Frozen() != 0 || r.checkpointer.busy {
+	if len(left) == 0 || r.sm.Immutable() != 0 || r.checkpointer.busy {
 		return
 	}
 	if r.sm.Freeze() {
@@ -172,7 +172,7 @@ func (r *Replica) answerCheckpoints() {
 	r.orders.checkpoints = r.orders.checkpoints[:0]
 }
 
-func (r *Replica) beginRemoving(now core.Instant) {
+func (r *Replica) beginRemoving(now core.Time) {
 	if c := r.orders.collapse; c != nil {
 		c.removing = true
 		r.reportCollapseSteps(c, func(*collapseOrder) int { return 2 })
@@ -181,7 +181,7 @@ func (r *Replica) beginRemoving(now core.Instant) {
 }
 
 // noteCollapseProgress counts a finished piece of upkeep as a step of the running collapse.
-func (r *Replica) noteCollapseProgress(now core.Instant) {
+func (r *Replica) noteCollapseProgress(now core.Time) {
 	if c := r.orders.collapse; c != nil && c.removing {
 		if left := r.log.Collapsible(r.logNeededFrom(now), c.leave); left == 0 {
 			r.finishCollapse()

@@ -61,7 +61,7 @@ type Output struct {
 	Send    []core.Envelope // to the peers; consecutive ones to a seat share a frame
 	Jobs    []*Job          // to run, each on a goroutine of its kind, then Finish
 	Answers []Answer
-	Wake    core.Instant // call Flush again at this time at the latest
+	Wake    core.Time // call Flush again at this time at the latest
 	// Fatal asks the host to send nothing more and exit: a sync failed, or the node's state is
 	// broken. The host must ignore the rest of this Output.
 	Fatal error
@@ -97,7 +97,7 @@ type Job struct {
 	Kind JobKind
 	run  func()
 	// finish takes the result in, on the owner's side.
-	finish func(now core.Instant)
+	finish func(now core.Time)
 }
 
 // Run does the work. A crash of the node may end it after any disk operation.

@@ -72,16 +72,16 @@ func (r *Replica) startApply() {
 		return
 	}
 	a.busy = true
-	maxBytes := r.log.Piece(applyBytes)
+	maxBytes := r.log.StepBytes(applyBytes)
 	if entries := r.log.Cached(a.applied+1, a.commit, maxBytes); len(entries) > 0 {
 		r.startApplyJob(entries)
 		return
 	}
 	read := r.log.NextRead(a.applied+1, a.commit, maxBytes)
-	r.startJob(JobRead, read.Run, func(now core.Instant) { r.finishReplayRead(now, read) })
+	r.startJob(JobRead, read.Run, func(now core.Time) { r.finishReplayRead(now, read) })
 }
 
-func (r *Replica) finishReplayRead(now core.Instant, read *tlog.ReadJob) {
+func (r *Replica) finishReplayRead(now core.Time, read *tlog.ReadJob) {
 	entries, err := r.log.FinishRead(read)
 	if err != nil {
 		r.applier.busy = false
@@ -106,7 +106,7 @@ func (r *Replica) startApplyJob(entries []core.Entry) {
 	if j.makeView {
 		r.applier.viewJobsLeft--
 	}
-	r.startJob(JobApply, j.run, func(now core.Instant) { r.finishApply(now, j) })
+	r.startJob(JobApply, j.run, func(now core.Time) { r.finishApply(now, j) })
 }
 
 func (j *applyJob) run() {
@@ -129,7 +129,7 @@ func (j *applyJob) run() {
 
 // finishApply publishes the new state before it answers the clients, so that a read that
 // follows an answer sees the update.
-func (r *Replica) finishApply(now core.Instant, j *applyJob) {
+func (r *Replica) finishApply(now core.Time, j *applyJob) {
 	r.applier.busy = false
 	if j.err != nil {
 		failed := r.applier.applied + 1 + core.Instance(len(j.done))
@@ -166,7 +166,7 @@ func (r *Replica) answerProposal(e *appliedInstance) {
 		e.releaseResults()
 		return
 	}
-	r.proposals.remove(prop.Ticket)
+	r.proposals.remove(prop.RequestID)
 	if e.results == nil || prop.Ballot != e.ballot {
 		e.releaseResults()
 		r.failProposal(prop, ErrOutcomeUnknown)

@@ -30,25 +30,25 @@ type checkpointer struct {
 	immutable      core.Instance // instance of the immutable state that is to be written, or is being written; 0: none
 	position       core.Position // the log must be durable through here first, or a crash could leave the store ahead of the log
 	busy           bool          // a slice is running
-	sliceStartedAt core.Instant  // when the latest slice started
-	nextSliceAt    core.Instant  // no slice starts earlier; Never: it waits for a sync of the log
-	startedAt      core.Instant  // when the running checkpoint's first slice started; Never: none runs
-	restUntil      core.Instant  // no upkeep of the store's file before this
+	sliceStartedAt core.Time     // when the latest slice started
+	nextSliceAt    core.Time     // no slice starts earlier; Never: it waits for a sync of the log
+	startedAt      core.Time     // when the running checkpoint's first slice started; Never: none runs
+	restUntil      core.Time     // no upkeep of the store's file before this
 	mayHaveWork    bool          // the state machine is worth asking for a slice
-	dirtySince     core.Instant  // since when changes have waited for a freeze point; Never: none do
+	dirtySince     core.Time     // since when changes have waited for a freeze point; Never: none do
 	written        bool          // this process has finished a checkpoint
 	newest         core.Instance // instance of the newest checkpoint, as last seen
 	slices         uint64
 }
 
-func (c *checkpointer) init(sm StateMachine, now core.Instant) {
+func (c *checkpointer) init(sm StateMachine, now core.Time) {
 	c.nextSliceAt, c.restUntil, c.dirtySince, c.startedAt, c.mayHaveWork = now, now.Add(maxRest), core.Never, core.Never, true
 	c.newest, _ = sm.Checkpoints()
 }
 
 // endRest lets upkeep of the store's file begin at once, because the space that it frees is
 // needed.
-func (c *checkpointer) endRest(now core.Instant) {
+func (c *checkpointer) endRest(now core.Time) {
 	if c.nextSliceAt == c.restUntil {
 		c.nextSliceAt = now
 	}
@@ -57,11 +57,11 @@ func (c *checkpointer) endRest(now core.Instant) {
 
 // noteApplied reads what has changed in the state machine: its memory, a new immutable state,
 // unfrozen changes, new digests. No apply job may be running.
-func (r *Replica) noteApplied(now core.Instant) {
+func (r *Replica) noteApplied(now core.Time) {
 	c := &r.checkpointer
 	r.memoryFull = r.sm.Full()
 	r.evaluateSpace(now)
-	if f := r.sm.Frozen(); f != 0 && f != c.immutable {
+	if f := r.sm.Immutable(); f != 0 && f != c.immutable {
 		c.immutable, c.position, c.mayHaveWork = f, r.appended, true
 		if c.nextSliceAt == c.restUntil {
 			c.nextSliceAt = now // the rest delays only upkeep, never a checkpoint
@@ -77,35 +77,35 @@ func (r *Replica) noteApplied(now core.Instant) {
 }
 
 // reportDigests gives new digests to the node, which compares them with its peers'.
-func (r *Replica) reportDigests(now core.Instant) {
-	if marks := r.sm.Marks(); len(marks) > 0 {
-		r.step(now, core.Marks{Marks: marks})
+func (r *Replica) reportDigests(now core.Time) {
+	if marks := r.sm.Digests(); len(marks) > 0 {
+		r.step(now, core.Digests{Digests: marks})
 	}
 }
 
 // freezeDue is when proposeFreeze has something to do. A follower tracks dirtySince too, so
 // that it proposes an overdue freeze point as soon as it is master.
-func (r *Replica) freezeDue() core.Instant {
-	if r.checkpointer.dirtySince == core.Never || r.node.Room() == 0 {
+func (r *Replica) freezeDue() core.Time {
+	if r.checkpointer.dirtySince == core.Never || r.node.FreeSlots() == 0 {
 		return core.Never
 	}
 	return r.checkpointer.dirtySince.Add(r.cfg.CheckpointPeriod)
 }
 
 // proposeFreeze proposes a freeze point once changes have waited for a CheckpointPeriod.
-func (r *Replica) proposeFreeze(now core.Instant) {
+func (r *Replica) proposeFreeze(now core.Time) {
 	c := &r.checkpointer
 	if now < r.freezeDue() {
 		return
 	}
-	if !r.applier.busy && r.sm.Frozen() == 0 {
+	if !r.applier.busy && r.sm.Immutable() == 0 {
 		r.step(now, core.Freeze{})
 	}
 	c.dirtySince = now // try again after a period if no freeze point results
 }
 
 // sliceDue is when startSlice has something to do.
-func (r *Replica) sliceDue() core.Instant {
+func (r *Replica) sliceDue() core.Time {
 	if r.checkpointer.busy || !r.checkpointer.mayHaveWork || r.quiescing() {
 		return core.Never
 	}
@@ -114,7 +114,7 @@ func (r *Replica) sliceDue() core.Instant {
 
 // startSlice starts the next slice of a checkpoint, or of upkeep of the store's file, if one
 // is due.
-func (r *Replica) startSlice(now core.Instant) {
+func (r *Replica) startSlice(now core.Time) {
 	c := &r.checkpointer
 	if now < r.sliceDue() {
 		return
@@ -136,12 +136,12 @@ func (r *Replica) startSlice(now core.Instant) {
 	if c.immutable != 0 && c.startedAt == core.Never {
 		c.startedAt = now
 	}
-	r.startJob(JobCheckpoint, s.Run, func(now core.Instant) { r.finishSlice(now, s) })
+	r.startJob(JobCheckpoint, s.Run, func(now core.Time) { r.finishSlice(now, s) })
 }
 
 // finishSlice handles the result of a slice. A full disk is retried; any other error stops the
 // node.
-func (r *Replica) finishSlice(now core.Instant, s core.Slice) {
+func (r *Replica) finishSlice(now core.Time, s core.Slice) {
 	c := &r.checkpointer
 	c.busy = false
 	c.slices++
@@ -165,7 +165,7 @@ func (r *Replica) finishSlice(now core.Instant, s core.Slice) {
 // paceSlices schedules the next slice, and notes whether this one completed a checkpoint. The
 // pause is as long as the slice took, up to maxPause, to leave the disk to traffic. There is
 // no pause while a stop, an order or full memory waits for the checkpoint.
-func (r *Replica) paceSlices(now core.Instant) {
+func (r *Replica) paceSlices(now core.Time) {
 	c := &r.checkpointer
 	c.nextSliceAt = now.Add(min(now.Sub(c.sliceStartedAt), maxPause))
 	if r.stopping.begun || len(r.orders.checkpoints) > 0 || r.memoryFull {

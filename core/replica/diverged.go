@@ -28,7 +28,7 @@ func (r *Replica) checkVerdict() {
 }
 
 // tickReset sets a diverged store aside once the running jobs have ended.
-func (r *Replica) tickReset(now core.Instant) {
+func (r *Replica) tickReset(now core.Time) {
 	if r.resetLabel != "" && r.installer.phase == installFetching && !r.installer.busy {
 		r.abandonInstall(now, "the state machine is about to be set aside")
 	}
@@ -50,7 +50,7 @@ func (r *Replica) tickReset(now core.Instant) {
 
 // rebuild makes the node wait for a snapshot, because replaying the log can't bring the state
 // machine up to date.
-func (r *Replica) rebuild(now core.Instant) {
+func (r *Replica) rebuild(now core.Time) {
 	if r.rebuilding {
 		return
 	}

@@ -26,7 +26,7 @@ func TestReplica_AStopContinuesAfterAFailedHandOver(t *testing.T) {
 	b := newBench(t, 1) // nobody can take over
 	r := b.nodes[b.elect()]
 	r.stopping = stopping{begun: true, tag: "stop", successorDeadline: core.Never}
-	h := &handOver{to: core.NoSeat, retryAt: b.now, onDone: func(now core.Instant, _ error) { r.stopping.successorDeadline = now.Add(r.cfg.Core.LeasePeriod) }}
+	h := &handOver{to: core.NoSeat, retryAt: b.now, onDone: func(now core.Time, _ error) { r.stopping.successorDeadline = now.Add(r.cfg.Core.LeasePeriod) }}
 	r.orders.handOvers = append(r.orders.handOvers, h)
 	r.tick(b.now)
 	require.Equal(t, core.Never, r.stopping.successorDeadline)

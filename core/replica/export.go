@@ -20,7 +20,7 @@ const (
 // openExport is a checkpoint that is kept open for peers that fetch it as a snapshot.
 type openExport struct {
 	snapshot   core.Export
-	lastUsedAt core.Instant
+	lastUsedAt core.Time
 }
 
 // onSnapshotFetch queues a peer's request for a chunk.
@@ -32,13 +32,13 @@ func (r *Replica) onSnapshotFetch(env core.Envelope) {
 
 // startExport serves the queued requests for chunks, one read at a time. Peers pull, so they
 // set the pace.
-func (r *Replica) startExport(now core.Instant) {
+func (r *Replica) startExport(now core.Time) {
 	for !r.exporting && len(r.chunkRequests) > 0 && !r.quiescing() {
 		r.exportNext(now)
 	}
 }
 
-func (r *Replica) exportNext(now core.Instant) {
+func (r *Replica) exportNext(now core.Time) {
 	env := r.chunkRequests[0]
 	r.chunkRequests = append(r.chunkRequests[:0], r.chunkRequests[1:]...)
 	m := env.Msg.(*core.SnapshotFetch)
@@ -51,7 +51,7 @@ func (r *Replica) exportNext(now core.Instant) {
 	reply := &core.SnapshotChunk{Instance: e.Instance(), Begin: m.Begin, After: keySum(m.After), Manifest: e.Manifest()}
 	var err error
 	run := func() { reply.Bytes, _, reply.Done, err = e.Read(m.After, m.Begin, r.cfg.ChunkBytes) }
-	r.startJob(JobExport, run, func(core.Instant) {
+	r.startJob(JobExport, run, func(core.Time) {
 		r.exporting = false
 		if err != nil { // a damaged page: the peer asks somebody else
 			reply = &core.SnapshotChunk{Instance: e.Instance(), Gone: true}
@@ -67,7 +67,7 @@ func (r *Replica) exportNext(now core.Instant) {
 func keySum(key []byte) uint32 { return crc32.ChecksumIEEE(key) }
 
 // exportAt finds or opens the snapshot of an instance; 0: the newest.
-func (r *Replica) exportAt(now core.Instant, i core.Instance) core.Export {
+func (r *Replica) exportAt(now core.Time, i core.Instance) core.Export {
 	newest, _ := r.sm.Checkpoints()
 	if i == 0 {
 		i = newest
@@ -91,7 +91,7 @@ func (r *Replica) exportAt(now core.Instant, i core.Instance) core.Export {
 
 // closeIdlest closes the least recently used export, so that a peer that returns for a newer
 // snapshot needn't wait until its abandoned ones expire. It returns false if all are in use.
-func (r *Replica) closeIdlest(now core.Instant) bool {
+func (r *Replica) closeIdlest(now core.Time) bool {
 	idlest := slices.MinFunc(r.exports, func(a, b *openExport) int { return cmp.Compare(a.lastUsedAt, b.lastUsedAt) })
 	if now < idlest.lastUsedAt.Add(chunkWait) {
 		return false
@@ -102,7 +102,7 @@ func (r *Replica) closeIdlest(now core.Instant) bool {
 }
 
 // expireExports closes snapshots that nobody has read for a while.
-func (r *Replica) expireExports(now core.Instant) {
+func (r *Replica) expireExports(now core.Time) {
 	if r.exporting {
 		return
 	}

@@ -33,7 +33,7 @@ func (f *feeder) push(feed core.Feed) {
 	f.queue[k] = feed
 }
 
-func (r *Replica) startFeeds(now core.Instant) {
+func (r *Replica) startFeeds(now core.Time) {
 	f := &r.feeder
 	if over := len(f.queue) - maxQueuedFeeds; over > 0 { // a peer repeats a dropped request
 		f.queue = append(f.queue[:0], f.queue[over:]...)
@@ -45,23 +45,23 @@ func (r *Replica) startFeeds(now core.Instant) {
 	f.queue = append(f.queue[:0], f.queue[k:]...)
 }
 
-func (r *Replica) startFeed(now core.Instant, feed core.Feed) {
+func (r *Replica) startFeed(now core.Time, feed core.Feed) {
 	if feed.From < r.log.Stats().Base {
 		r.offerSnapshot(feed)
 		return
 	}
 	r.upkeep.noteFeed(feed.Envelope.To, feed.From, now)
-	maxBytes := r.log.Piece(feedBytes)
+	maxBytes := r.log.StepBytes(feedBytes)
 	if entries := r.log.Cached(feed.From, feed.Through, maxBytes); len(entries) > 0 {
 		r.sendFeed(feed, entries)
 		return
 	}
 	read := r.log.NextRead(feed.From, feed.Through, maxBytes)
 	r.feeder.runningReads++
-	r.startJob(JobRead, read.Run, func(at core.Instant) { r.finishFeed(at, feed, read) })
+	r.startJob(JobRead, read.Run, func(at core.Time) { r.finishFeed(at, feed, read) })
 }
 
-func (r *Replica) finishFeed(now core.Instant, feed core.Feed, read *tlog.ReadJob) {
+func (r *Replica) finishFeed(now core.Time, feed core.Feed, read *tlog.ReadJob) {
 	r.feeder.runningReads--
 	entries, err := r.log.FinishRead(read)
 	switch {

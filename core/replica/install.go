@@ -37,13 +37,13 @@ type installer struct {
 	incoming       core.Import   // the chunks imported so far; never nil from installQuiescing on
 	busy           bool          // an import job is running
 	awaitingChunk  bool          // a request is unanswered; only in installFetching, and never while busy
-	retryAt        core.Instant  // when that request times out; Never unless awaitingChunk
+	retryAt        core.Time     // when that request times out; Never unless awaitingChunk
 	tries          int           // how many requests for the next chunk have timed out
 	silentSources  int           // how many sources timed out since the last snapshot was installed
-	sourceSince    core.Instant  // when the present source was first asked
+	sourceSince    core.Time     // when the present source was first asked
 	wastedWait     time.Duration // time since sourceSince spent on requests that timed out
-	firstRequestAt core.Instant  // when the next chunk was first requested
-	lastRequestAt  core.Instant  // when it was last requested
+	firstRequestAt core.Time     // when the next chunk was first requested
+	lastRequestAt  core.Time     // when it was last requested
 	expectedWait   time.Duration // twice the time that the previous chunk took; 0: none came yet
 	chunks         uint64
 	completed      uint64        // snapshots installed
@@ -71,7 +71,7 @@ func (in *installer) check() {
 }
 
 // onInstall begins to fetch a snapshot from the source that the node has picked.
-func (r *Replica) onInstall(now core.Instant, src core.SnapshotSource) {
+func (r *Replica) onInstall(now core.Time, src core.SnapshotSource) {
 	in := &r.installer
 	if in.phase != installIdle || in.busy || r.stopping.begun {
 		return
@@ -87,7 +87,7 @@ func (r *Replica) onInstall(now core.Instant, src core.SnapshotSource) {
 }
 
 // requestChunk asks the source for the chunk that follows those imported so far.
-func (r *Replica) requestChunk(now core.Instant) {
+func (r *Replica) requestChunk(now core.Time) {
 	in := &r.installer
 	m := &core.SnapshotFetch{Instance: in.instance, Begin: true}
 	if in.incoming != nil {
@@ -124,7 +124,7 @@ func (r *Replica) silentRounds() int {
 }
 
 // chunkTimeoutDue is when the unanswered request for a chunk times out.
-func (r *Replica) chunkTimeoutDue() core.Instant {
+func (r *Replica) chunkTimeoutDue() core.Time {
 	if !r.installer.awaitingChunk {
 		return core.Never
 	}
@@ -132,32 +132,32 @@ func (r *Replica) chunkTimeoutDue() core.Instant {
 }
 
 // sourceDeadline is when the source is abandoned if the awaited chunk has not arrived.
-func (r *Replica) sourceDeadline() core.Instant {
+func (r *Replica) sourceDeadline() core.Time {
 	return r.installer.firstRequestAt.Add(r.firstChunkWait() * (1<<r.chunkTries() - 1))
 }
 
 // leaderlessDue is when a silent source is abandoned because the cluster has no master. A node
 // doesn't campaign while it installs a snapshot. Without this limit, all electable nodes could
 // wait for a source whose small messages arrive and whose chunks don't.
-func (r *Replica) leaderlessDue() core.Instant {
+func (r *Replica) leaderlessDue() core.Time {
 	in := &r.installer
 	if in.phase != installFetching || !in.awaitingChunk {
 		return core.Never
 	}
-	return max(r.node.MissedAt(), in.firstRequestAt.Add(r.cfg.Core.LeasePeriod/2))
+	return max(r.node.CampaignsAt(), in.firstRequestAt.Add(r.cfg.Core.LeasePeriod/2))
 }
 
 // sourceTooLossy reports whether at least half of the time with this source went into
 // timeouts. Such a link delivers every chunk in the end, but another peer's may be sound. The
 // tolerated time doubles with each round, since all links may be that bad.
-func (r *Replica) sourceTooLossy(now core.Instant) bool {
+func (r *Replica) sourceTooLossy(now core.Time) bool {
 	in := &r.installer
 	tolerated := r.firstChunkWait() * (1<<min(minChunkTries+r.silentRounds(), 20) - 1)
 	return in.wastedWait >= tolerated && 2*in.wastedWait >= now.Sub(in.sourceSince)
 }
 
 // onSnapshotChunk starts to import the awaited chunk, and ignores any other.
-func (r *Replica) onSnapshotChunk(now core.Instant, env core.Envelope) {
+func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
 	in := &r.installer
 	m := env.Msg.(*core.SnapshotChunk)
 	if in.phase != installFetching || in.busy || !in.awaitingChunk || env.From != in.source {
@@ -183,12 +183,12 @@ func (r *Replica) onSnapshotChunk(now core.Instant, env core.Envelope) {
 	in.awaitingChunk, in.busy, in.tries, in.retryAt = false, true, 0, core.Never
 	in.expectedWait = 2 * now.Sub(in.firstRequestAt)
 	var err error
-	r.startJob(JobImport, func() { err = in.incoming.Add(m.Bytes) }, func(now core.Instant) { r.finishChunk(now, m.Done, err) })
+	r.startJob(JobImport, func() { err = in.incoming.Add(m.Bytes) }, func(now core.Time) { r.finishChunk(now, m.Done, err) })
 }
 
 // beginImport opens an import for the first chunk of a snapshot. If the snapshot is of no use,
 // it abandons the attempt and returns false.
-func (r *Replica) beginImport(now core.Instant, m *core.SnapshotChunk) bool {
+func (r *Replica) beginImport(now core.Time, m *core.SnapshotChunk) bool {
 	in := &r.installer
 	if m.Instance <= r.applier.applied && !r.rebuilding || !m.Begin {
 		r.abandonInstall(now, "the peer's snapshot is not newer")
@@ -207,7 +207,7 @@ func (r *Replica) beginImport(now core.Instant, m *core.SnapshotChunk) bool {
 	return true
 }
 
-func (r *Replica) finishChunk(now core.Instant, last bool, err error) {
+func (r *Replica) finishChunk(now core.Time, last bool, err error) {
 	in := &r.installer
 	in.busy = false
 	switch {
@@ -225,7 +225,7 @@ func (r *Replica) finishChunk(now core.Instant, last bool, err error) {
 
 // abandonInstall ends the attempt with the present source. Imported chunks stay for the next
 // attempt.
-func (r *Replica) abandonInstall(now core.Instant, why string) {
+func (r *Replica) abandonInstall(now core.Time, why string) {
 	in := &r.installer
 	in.phase, in.awaitingChunk, in.retryAt, in.lastError = installIdle, false, core.Never, why
 	r.step(now, core.Installing{On: false})
@@ -241,7 +241,7 @@ func (r *Replica) abortImport() {
 
 // tickInstall discards an obsolete import, handles timeouts, and installs a complete snapshot
 // once the running jobs have ended.
-func (r *Replica) tickInstall(now core.Instant) {
+func (r *Replica) tickInstall(now core.Time) {
 	in := &r.installer
 	switch {
 	case in.phase == installIdle && in.incoming != nil && in.incoming.Instance() <= r.applier.applied && !r.rebuilding:
@@ -256,7 +256,7 @@ func (r *Replica) tickInstall(now core.Instant) {
 }
 
 // onChunkTimeout requests the chunk again, or abandons its source.
-func (r *Replica) onChunkTimeout(now core.Instant) {
+func (r *Replica) onChunkTimeout(now core.Time) {
 	in := &r.installer
 	in.tries++
 	in.wastedWait += now.Sub(in.lastRequestAt)
@@ -270,7 +270,7 @@ func (r *Replica) onChunkTimeout(now core.Instant) {
 
 // startInstall starts the job that puts the complete snapshot in place, where a restart finds
 // it.
-func (r *Replica) startInstall(now core.Instant) {
+func (r *Replica) startInstall(now core.Time) {
 	in := &r.installer
 	if in.incoming.Instance() <= r.applier.applied && !r.rebuilding {
 		r.abortImport()
@@ -279,12 +279,12 @@ func (r *Replica) startInstall(now core.Instant) {
 	}
 	in.phase, in.busy = installFinishing, true
 	var err error
-	r.startJob(JobImport, func() { err = in.incoming.Finish() }, func(now core.Instant) { r.finishInstall(now, err) })
+	r.startJob(JobImport, func() { err = in.incoming.Finish() }, func(now core.Time) { r.finishInstall(now, err) })
 }
 
 // finishInstall switches to the snapshot: first the state machine, then the node. The log
 // follows in startLogInstall.
-func (r *Replica) finishInstall(now core.Instant, err error) {
+func (r *Replica) finishInstall(now core.Time, err error) {
 	in := &r.installer
 	in.busy = false
 	switch {
@@ -323,10 +323,10 @@ func (r *Replica) finishInstall(now core.Instant, err error) {
 func (r *Replica) startLogInstall() {
 	r.syncing = true
 	j := r.log.NextInstall(r.installer.logBase, r.installer.setting)
-	r.startJob(JobSync, j.Run, func(now core.Instant) { r.finishLogInstall(now, j) })
+	r.startJob(JobSync, j.Run, func(now core.Time) { r.finishLogInstall(now, j) })
 }
 
-func (r *Replica) finishLogInstall(now core.Instant, j *tlog.InstallJob) {
+func (r *Replica) finishLogInstall(now core.Time, j *tlog.InstallJob) {
 	r.syncing = false
 	err := r.log.FinishInstall(j)
 	if errors.Is(err, tlog.ErrNoSpace) {

@@ -29,7 +29,7 @@ type journal struct {
 	slots    [2]kept
 	imported bool
 	spoil    bool // results and marks go wrong from now on
-	marks    []core.Mark
+	marks    []core.Digest
 	aside    []string
 	live     int // views not released
 	viewed   int // of them when a snapshot was adopted
@@ -121,7 +121,7 @@ func (j *journal) Apply(i core.Instance, v core.Value, _ bool) ([]any, error) {
 		j.since++
 		j.active++
 	}
-	m := core.Mark{Instance: i, Kind: core.MarkChain}
+	m := core.Digest{Instance: i, Kind: core.DigestChain}
 	m.Sum[0] = byte(len(j.Updates))
 	if j.spoil {
 		m.Sum[1] = 1
@@ -150,7 +150,7 @@ func (j *journal) Need() int64            { return j.needs + int64(len(j.Updates
 func (j *journal) Free() (uint64, error)  { return j.d.Free() }
 func (j *journal) Installed() bool        { return j.newest().From }
 
-func (j *journal) Frozen() core.Instance {
+func (j *journal) Immutable() core.Instance {
 	if j.frozen == nil {
 		return 0
 	}
@@ -220,7 +220,7 @@ func (j *journal) Checkpoints() (newest, older core.Instance) {
 	return n.At, j.slots[0].At
 }
 
-func (j *journal) Marks() []core.Mark {
+func (j *journal) Digests() []core.Digest {
 	m := j.marks
 	j.marks = nil
 	return m

@@ -167,7 +167,7 @@ func TestReadView_BeforeAnythingIsPublished(t *testing.T) {
 // Room for a new snapshot is made of the one that was left alone the longest, unless
 // all are being read.
 func TestExports_TheLeastRecentlyUsedIsClosedForANewOne(t *testing.T) {
-	now := core.Instant(100 * chunkWait)
+	now := core.Time(100 * chunkWait)
 	old, young := &openExport{snapshot: &journalExport{}, lastUsedAt: now.Add(-2 * chunkWait)}, &openExport{snapshot: &journalExport{}, lastUsedAt: now}
 	r := &Replica{exports: []*openExport{young, old}}
 	require.True(t, r.closeIdlest(now))
@@ -218,8 +218,8 @@ func TestReplica_AProposedUpdateIsAnsweredInTime(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	require.Equal(t, core.Never, r.proposalsDue())
 	r.proposals.lastID = 2
-	r.proposals.byID[2] = &proposal{Proposed: core.Proposed{Ticket: 2}, tags: []any{"a"}, proposedAt: 100}
-	due := core.Instant(100).Add(r.cfg.Core.LeasePeriod * 3 / 2)
+	r.proposals.byID[2] = &proposal{Proposed: core.Proposed{RequestID: 2}, tags: []any{"a"}, proposedAt: 100}
+	due := core.Time(100).Add(r.cfg.Core.LeasePeriod * 3 / 2)
 	r.failLateProposals(due - 1)
 	require.Equal(t, due, r.proposalsDue())
 	r.failLateProposals(due)
@@ -231,7 +231,7 @@ func TestReplica_AProposedUpdateIsAnsweredInTime(t *testing.T) {
 // same bytes: both would hear that they have the lock.
 func TestReplica_AnEntryOfAnotherBallotLeavesTheOutcomeUnknown(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
-	proposed := core.Proposed{Ticket: 1, Ballot: core.Ballot{Round: 4, Member: 1}, Instance: 9}
+	proposed := core.Proposed{RequestID: 1, Ballot: core.Ballot{Round: 4, Member: 1}, Instance: 9}
 	for _, round := range []uint64{4, 5} {
 		r.proposals.byID[1] = &proposal{tags: []any{"a"}}
 		r.proposals.assignInstance(proposed)

@@ -15,15 +15,15 @@ import (
 // Config is what Open needs. Core.Incarnation, NewCluster and ProcessID are filled in
 // by Open, from the directory and from Rand.
 type Config struct {
-	Core         core.Config
-	Dir          string // of the TLog, on the Disk
-	SegmentBytes int64  // a segment is rolled at this size; 0: 64 MiB
-	MaxEntries   int    // or at this many entries; 0: no such rule
-	Preallocate  int64  // zero-fill segments ahead in steps of this size; 0: off
-	CacheBytes   int64  // newest log entries kept in memory; 0: 64 MiB
-	BatchBytes   int    // approximate limit of one write to the log; 0: 8 MiB
-	Compress     bool   // compress older segments
-	Reserve      int64  // bytes of the log's reserve for a full disk; 0: none
+	Core           core.Config
+	Dir            string // of the TLog, on the Disk
+	TLogMaxSize    int64  // a segment is rolled at this size; 0: 64 MiB
+	TLogMaxEntries int    // or at this many entries; 0: no such rule
+	Preallocate    int64  // zero-fill segments ahead in steps of this size; 0: off
+	LogCacheBytes  int64  // newest log entries kept in memory; 0: 64 MiB
+	BatchBytes     int    // approximate limit of one write to the log; 0: 8 MiB
+	Compress       bool   // compress older segments
+	Reserve        int64  // bytes of the log's reserve for a full disk; 0: none
 	// ReadOnly refuses every update of a client.
 	ReadOnly bool
 	// Retention is how much of the log stays below what a restart needs, so that an
@@ -40,12 +40,12 @@ type Config struct {
 	Limits           Limits
 	Rand             func([]byte)
 	// Trace receives the spec actions of every Step. It may be nil.
-	Trace func(now core.Instant, e core.Event)
+	Trace func(now core.Time, e core.Event)
 }
 
 // Defaults of Config.
 const (
-	DefaultSegmentBytes     = tlog.DefaultSegmentBytes
+	DefaultTLogMaxSize      = tlog.DefaultTLogMaxSize
 	DefaultCheckpointPeriod = 30 * time.Second
 	DefaultRetentionBytes   = 1 << 30
 )
@@ -77,7 +77,7 @@ func (l *Limits) setDefaults() {
 
 // setDefaults fills in defaults.
 func (c *Config) setDefaults() {
-	c.SegmentBytes = cmp.Or(c.SegmentBytes, DefaultSegmentBytes)
+	c.TLogMaxSize = cmp.Or(c.TLogMaxSize, DefaultTLogMaxSize)
 	c.FeedHold = cmp.Or(c.FeedHold, feedHold)
 	c.ChunkBytes = cmp.Or(c.ChunkBytes, chunkBytes)
 	c.CheckpointPeriod = cmp.Or(c.CheckpointPeriod, DefaultCheckpointPeriod)
@@ -93,13 +93,13 @@ func (c *Config) nodeName() string {
 
 // Open recovers the log in cfg.Dir, restores the node and starts nothing: the
 // first Flush says what to do. It reads and writes d before it returns.
-func Open(cfg Config, d disk.Disk, sm StateMachine, now core.Instant) (*Replica, error) {
+func Open(cfg Config, d disk.Disk, sm StateMachine, now core.Time) (*Replica, error) {
 	cfg.setDefaults()
 	o := tlog.Options{Dir: cfg.Dir, ClusterID: cfg.Core.ClusterID,
-		Node: cfg.nodeName(), SegmentBytes: cfg.SegmentBytes, MaxEntries: cfg.MaxEntries,
-		Preallocate: cfg.Preallocate, CacheBytes: cfg.CacheBytes, BatchBytes: cfg.BatchBytes, Rand: cfg.Rand,
+		Node: cfg.nodeName(), TLogMaxSize: cfg.TLogMaxSize, TLogMaxEntries: cfg.TLogMaxEntries,
+		Preallocate: cfg.Preallocate, CacheBytes: cfg.LogCacheBytes, BatchBytes: cfg.BatchBytes, Rand: cfg.Rand,
 		Compress: cfg.Compress, Reserve: cfg.Reserve}
-	o.Beside(sm)
+	o.SetStateMachine(sm)
 	o.Keep = func(cluster core.Incarnation) error { return cfg.keepStore(sm, cluster) }
 	log, opened, err := tlog.Open(d, o)
 	if err != nil {
@@ -133,7 +133,7 @@ func (c *Config) keepStore(sm StateMachine, cluster core.Incarnation) error {
 var ErrConfiguration = errors.New("the log does not fit the configuration")
 
 // restore builds the Replica and its node from the recovered log and the state machine.
-func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tlog.Opened, now core.Instant) (*Replica, error) {
+func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tlog.Opened, now core.Time) (*Replica, error) {
 	if err := sm.Bind(opened.Incarnation); err != nil {
 		return nil, err
 	}
@@ -165,7 +165,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r.updatePeers()
 	r.upkeep.dueAt, r.space.checkAt = now, now
 	r.installer.retryAt, r.congestedSince, r.leaseReadsSince = core.Never, core.Never, core.Never
-	r.orders.byID = map[core.Ticket]any{}
+	r.orders.byID = map[core.RequestID]any{}
 	r.replay = replay{from: sm.Applied(), through: node.Commit()}
 	if opened.Base > sm.Applied()+1 && opened.Restored.Commit > sm.Applied() {
 		r.recovery = append(r.recovery, fmt.Sprintf("the store has instance %d and the log begins at %d: a snapshot must come", sm.Applied(), opened.Base))

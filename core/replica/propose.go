@@ -8,7 +8,7 @@ type Request struct {
 	Err    error // the result of Admit for Update
 	Tag    any
 
-	queuedAt core.Instant // time of the first Flush that left it in the queue; 0 before
+	queuedAt core.Time // time of the first Flush that left it in the queue; 0 before
 }
 
 // Admit validates an update. It may be called on any goroutine, and should be: it reads the
@@ -36,7 +36,7 @@ func (q *queue) push(req Request, l *Limits) bool {
 }
 
 // stamp sets queuedAt of the requests that arrived since the last Flush.
-func (q *queue) stamp(now core.Instant) {
+func (q *queue) stamp(now core.Time) {
 	for k := len(q.requests) - 1; k >= 0 && q.requests[k].queuedAt == 0; k-- {
 		q.requests[k].queuedAt = now
 	}
@@ -45,33 +45,33 @@ func (q *queue) stamp(now core.Instant) {
 // proposal is a proposed value: a batch of updates whose clients wait for answers.
 type proposal struct {
 	core.Proposed
-	tags       []any        // of the requests, in the order of the batch
-	proposedAt core.Instant // when it was proposed first
+	tags       []any     // of the requests, in the order of the batch
+	proposedAt core.Time // when it was proposed first
 }
 
 // proposals indexes the unanswered proposals by request id and by instance.
 type proposals struct {
-	lastID     core.Ticket // the newest id given out, to a proposal or to an operator's order
-	firstID    core.Ticket // no proposal has a lower id
-	byID       map[core.Ticket]*proposal
+	lastID     core.RequestID // the newest id given out, to a proposal or to an operator's order
+	firstID    core.RequestID // no proposal has a lower id
+	byID       map[core.RequestID]*proposal
 	byInstance map[core.Instance]*proposal
 }
 
 func (ps *proposals) init() {
-	ps.byID = map[core.Ticket]*proposal{}
+	ps.byID = map[core.RequestID]*proposal{}
 	ps.byInstance = map[core.Instance]*proposal{}
 }
 
 // assignInstance records in which instance and ballot the node has proposed a value.
 func (ps *proposals) assignInstance(p core.Proposed) {
-	if prop := ps.byID[p.Ticket]; prop != nil {
+	if prop := ps.byID[p.RequestID]; prop != nil {
 		prop.Proposed = p
 		ps.byInstance[p.Instance] = prop
 	}
 }
 
 // remove removes and returns a proposal; nil if it is answered already.
-func (ps *proposals) remove(id core.Ticket) *proposal {
+func (ps *proposals) remove(id core.RequestID) *proposal {
 	prop := ps.byID[id]
 	if prop != nil {
 		delete(ps.byID, id)
@@ -96,7 +96,7 @@ func (r *Replica) Submit(req Request) {
 		r.answer(Answer{Tag: req.Tag, Err: ErrReadOnly})
 		return
 	}
-	if !r.node.Waits() {
+	if !r.node.AcceptsRequests() {
 		r.answer(Answer{Tag: req.Tag, Err: ErrNotMaster})
 		return
 	}
@@ -115,24 +115,24 @@ func (r *Replica) Submit(req Request) {
 
 // propose batches the queued updates into values and proposes them while the master's pipeline
 // has free slots. It never waits for a batch to fill.
-func (r *Replica) propose(now core.Instant) {
-	for len(r.queue.requests) > 0 && r.node.Room() > 0 && !r.memoryFull && !r.congested() {
-		k, bytes := r.queue.batch(r.log.Piece(core.MaxBatchBytes))
+func (r *Replica) propose(now core.Time) {
+	for len(r.queue.requests) > 0 && r.node.FreeSlots() > 0 && !r.memoryFull && !r.congested() {
+		k, bytes := r.queue.batch(r.log.StepBytes(core.MaxBatchBytes))
 		if !r.node.Fits(core.BatchBytes(k, bytes)) {
 			return
 		}
 		prop, value := r.nextProposal(k, bytes)
 		prop.proposedAt = now
-		r.proposals.byID[prop.Ticket] = prop
+		r.proposals.byID[prop.RequestID] = prop
 		r.counts.batches++
 		r.counts.updates += uint64(len(prop.tags))
-		r.step(now, core.Propose{Ticket: prop.Ticket, Value: value})
+		r.step(now, core.Propose{RequestID: prop.RequestID, Value: value})
 	}
 }
 
 // failLateQueue refuses all queued updates once the oldest has waited for a lease period, so
 // that their clients can retry. The younger ones are refused too, since none may overtake it.
-func (r *Replica) failLateQueue(now core.Instant) {
+func (r *Replica) failLateQueue(now core.Time) {
 	r.queue.stamp(now)
 	if now >= r.queueDue() {
 		r.failQueue(ErrBusy)
@@ -140,7 +140,7 @@ func (r *Replica) failLateQueue(now core.Instant) {
 }
 
 // queueDue is when failLateQueue has something to answer.
-func (r *Replica) queueDue() core.Instant {
+func (r *Replica) queueDue() core.Time {
 	if len(r.queue.requests) == 0 {
 		return core.Never
 	}
@@ -150,9 +150,9 @@ func (r *Replica) queueDue() core.Instant {
 // failLateProposals answers the updates that were proposed one and a half lease periods ago.
 // They are chosen, or the master would have stepped down. But a new master whose memory is
 // full executes a backlog slowly, and without this bound their clients would wait for all of it.
-func (r *Replica) failLateProposals(now core.Instant) {
+func (r *Replica) failLateProposals(now core.Time) {
 	for now >= r.proposalsDue() {
-		r.failProposal(r.proposals.remove(r.proposals.oldest().Ticket), ErrOutcomeUnknown)
+		r.failProposal(r.proposals.remove(r.proposals.oldest().RequestID), ErrOutcomeUnknown)
 	}
 }
 
@@ -167,7 +167,7 @@ func (r *Replica) failCovered(through core.Instance) {
 }
 
 // proposalsDue is when failLateProposals has something to answer.
-func (r *Replica) proposalsDue() core.Instant {
+func (r *Replica) proposalsDue() core.Time {
 	prop := r.proposals.oldest()
 	if prop == nil {
 		return core.Never
@@ -208,13 +208,13 @@ func (r *Replica) nextProposal(k, bytes int) (*proposal, core.Value) {
 	clear(r.queue.requests[left:])
 	r.queue.requests = r.queue.requests[:left]
 	r.proposals.lastID++
-	return &proposal{Proposed: core.Proposed{Ticket: r.proposals.lastID}, tags: tags}, r.node.Batch(updates)
+	return &proposal{Proposed: core.Proposed{RequestID: r.proposals.lastID}, tags: tags}, r.node.Batch(updates)
 }
 
 // failUnlessMaster refuses the queued updates and linearizable reads once the node accepts no
 // more requests. None of them was proposed, so clients can safely send them elsewhere.
 func (r *Replica) failUnlessMaster() {
-	if r.node.Waits() {
+	if r.node.AcceptsRequests() {
 		return
 	}
 	r.failQueue(ErrNotMaster)

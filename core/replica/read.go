@@ -6,7 +6,7 @@ import "github.com/openvstorage/arakoon-go/core"
 // answered with a view when there is one, or with ErrNotMaster.
 func (r *Replica) Read(tag any) {
 	switch {
-	case !r.node.Waits():
+	case !r.node.AcceptsRequests():
 		r.answer(Answer{Tag: tag, Err: ErrNotMaster})
 	case !r.readable():
 		r.answer(Answer{Tag: tag, Err: ErrNoView})
@@ -33,7 +33,7 @@ func (r *Replica) ReadLocal(tag any) {
 
 // answerReads answers the waiting reads from the published view. The lease may be checked
 // against now, because now was sampled after the reads arrived and no newer view exists.
-func (r *Replica) answerReads(now core.Instant) {
+func (r *Replica) answerReads(now core.Time) {
 	if !r.readable() {
 		r.failReads()
 		return
@@ -43,7 +43,7 @@ func (r *Replica) answerReads(now core.Instant) {
 		return // an apply job is running; a view is made when it ends
 	}
 	r.localReads = r.answerView(r.localReads, view)
-	if r.reads.Leased(func() core.Instant { return now }) {
+	if r.reads.Leased(func() core.Time { return now }) {
 		r.leaseReads = r.answerView(r.leaseReads, view)
 	}
 }
@@ -115,7 +115,7 @@ const readTimeoutLeases = 2
 
 // failLateReads refuses all linearizable reads once the oldest has waited too long. One view
 // would answer all of them, so they share one deadline.
-func (r *Replica) failLateReads(now core.Instant) {
+func (r *Replica) failLateReads(now core.Time) {
 	switch {
 	case len(r.leaseReads) == 0:
 		r.leaseReadsSince = core.Never
@@ -128,7 +128,7 @@ func (r *Replica) failLateReads(now core.Instant) {
 }
 
 // readsDue is when failLateReads has something to answer.
-func (r *Replica) readsDue() core.Instant {
+func (r *Replica) readsDue() core.Time {
 	if r.leaseReadsSince == core.Never {
 		return core.Never
 	}

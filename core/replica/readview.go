@@ -23,10 +23,10 @@ type ReadView struct {
 type readState struct {
 	view     View // the state after applied; nil: no view was made
 	applied  core.Instance
-	leaseEnd core.Instant // reads from view are linearizable before this time
+	leaseEnd core.Time // reads from view are linearizable before this time
 }
 
-func (r *ReadView) publish(view View, applied core.Instance, leaseEnd core.Instant) {
+func (r *ReadView) publish(view View, applied core.Instance, leaseEnd core.Time) {
 	r.state.Store(&readState{view: view, applied: applied, leaseEnd: leaseEnd})
 }
 
@@ -52,7 +52,7 @@ func (r *ReadView) load() *readState {
 // lease, or no view yet: ask Replica.Read. It loads the state first and reads the
 // clock second: the other way round, a node stopped in between would
 // serve a stale view. clock must be read inside the call: no earlier sample will do.
-func (r *ReadView) Serve(clock func() core.Instant) (View, core.Instance, bool) {
+func (r *ReadView) Serve(clock func() core.Time) (View, core.Instance, bool) {
 	p := r.load()
 	if p == nil {
 		return nil, 0, false
@@ -65,7 +65,7 @@ func (r *ReadView) Serve(clock func() core.Instant) (View, core.Instance, bool) 
 }
 
 // Leased reports whether this node holds a lease under which it serves reads.
-func (r *ReadView) Leased(clock func() core.Instant) bool {
+func (r *ReadView) Leased(clock func() core.Time) bool {
 	p := r.state.Load()
 	return p != nil && clock() < p.leaseEnd
 }

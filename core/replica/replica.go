@@ -31,7 +31,7 @@ type Replica struct {
 	leaseReads []any     // tags of linearizable reads that wait for a lease and a view
 	localReads []any     // tags of dirty reads that wait for a view
 
-	leaseReadsSince core.Instant // when the oldest of leaseReads arrived; Never: there is none
+	leaseReadsSince core.Time // when the oldest of leaseReads arrived; Never: there is none
 
 	applier      applier
 	feeder       feeder
@@ -56,14 +56,14 @@ type Replica struct {
 	durable      core.Position  // the log is synced through this position; at most appended
 	appended     core.Position  // position of the newest append
 	syncing      bool           // a JobSync is running
-	syncMarkerAt core.Instant   // when the idle log gets a sync marker; Never: none is planned
+	syncMarkerAt core.Time      // when the idle log gets a sync marker; Never: none is planned
 
-	congestedSince core.Instant // since when this master has been congested; Never: it isn't
+	congestedSince core.Time // since when this master has been congested; Never: it isn't
 
 	// output gathers what the next Flush returns. spareOutput is what the last Flush returned; the
 	// two swap, so that their memory is reused.
 	output, spareOutput *Output
-	nodeWake            core.Instant // when the node wants its next Tick
+	nodeWake            core.Time // when the node wants its next Tick
 	recovery            []string
 	replay              replay
 	counts              counters
@@ -75,7 +75,7 @@ type counters struct{ elections, batches, syncs, updates, chunks, diverged uint6
 func (r *Replica) Reads() *ReadView { return &r.reads }
 
 // Deliver takes in a message that arrived from a peer.
-func (r *Replica) Deliver(now core.Instant, env core.Envelope) {
+func (r *Replica) Deliver(now core.Time, env core.Envelope) {
 	if r.congested() && bringsEntries(env.Msg) {
 		return // the entries are sent or fetched again later
 	}
@@ -92,16 +92,16 @@ func bringsEntries(m core.Message) bool {
 }
 
 // BootstrapWithout lets first boot go on without the named voters.
-func (r *Replica) BootstrapWithout(now core.Instant, names []string) {
+func (r *Replica) BootstrapWithout(now core.Time, names []string) {
 	r.step(now, core.BootstrapWithout{Names: names})
 }
 
 // Finish takes in the result of a job that has run.
-func (r *Replica) Finish(now core.Instant, j *Job) { j.finish(now) }
+func (r *Replica) Finish(now core.Time, j *Job) { j.finish(now) }
 
 // Flush acts on the inputs since the last Flush and on the timers that are due, and returns
 // what the host must do. The Output is valid until the next Flush.
-func (r *Replica) Flush(now core.Instant) *Output {
+func (r *Replica) Flush(now core.Time) *Output {
 	if now >= r.nodeWake {
 		r.step(now, core.Tick{})
 	}
@@ -128,7 +128,7 @@ func (r *Replica) Flush(now core.Instant) *Output {
 // tick advances the procedures that wait for a time, or for running jobs to end. One may
 // unblock the next, so the order matters: no wake-up is scheduled for work that a Flush leaves
 // undone.
-func (r *Replica) tick(now core.Instant) {
+func (r *Replica) tick(now core.Time) {
 	r.tickHandOvers(now)
 	r.tickStop(now) // after tickHandOvers: a stop waits for its hand-over to end
 	r.tickInstall(now)
@@ -141,7 +141,7 @@ func (r *Replica) tick(now core.Instant) {
 // nextWake is when Flush must run again if no input arrives. Each timed action has one
 // function, named ...Due, that returns core.Never while the action is not possible. The action
 // and nextWake both use it: with separate conditions the loop could spin or oversleep.
-func (r *Replica) nextWake() core.Instant {
+func (r *Replica) nextWake() core.Time {
 	wake := min(r.nodeWake, r.queueDue(), r.proposalsDue(), r.readsDue(), r.handOversDue(),
 		r.stopDue(), r.chunkTimeoutDue(), r.leaderlessDue(), r.spaceCheckDue())
 	syncAt, blocked := r.syncDue()
@@ -166,7 +166,7 @@ func (o *Output) reset() {
 
 // step is the effect loop: one input into the node, its effects into the log,
 // the outgoing messages and the queues.
-func (r *Replica) step(now core.Instant, in core.Input) {
+func (r *Replica) step(now core.Time, in core.Input) {
 	eff := r.node.Step(now, in)
 	if len(eff.Append) > 0 || eff.Save {
 		r.log.Append(eff.Append, eff.State, eff.Position)
@@ -183,7 +183,7 @@ func (r *Replica) step(now core.Instant, in core.Input) {
 		r.proposals.assignInstance(p)
 	}
 	for _, f := range eff.Failed {
-		r.failProposal(r.proposals.remove(f.Ticket), failureError(f.Reason))
+		r.failProposal(r.proposals.remove(f.RequestID), failureError(f.Reason))
 	}
 	for _, f := range eff.Feed {
 		r.feeder.push(f)
@@ -201,7 +201,7 @@ func (r *Replica) step(now core.Instant, in core.Input) {
 
 // handleRareEffects handles the effects that may call step again. It gets copies, because the
 // next Step reuses the memory of the effects.
-func (r *Replica) handleRareEffects(now core.Instant, install []core.SnapshotSource, relay []core.Envelope, outcomes []core.Outcome) {
+func (r *Replica) handleRareEffects(now core.Time, install []core.SnapshotSource, relay []core.Envelope, outcomes []core.Outcome) {
 	for _, o := range outcomes {
 		r.onOutcome(now, o)
 	}
@@ -217,7 +217,7 @@ func (r *Replica) handleRareEffects(now core.Instant, install []core.SnapshotSou
 	}
 }
 
-func (r *Replica) noteTrace(now core.Instant, events []core.Event) {
+func (r *Replica) noteTrace(now core.Time, events []core.Event) {
 	for _, e := range events {
 		if e.Action == core.ActMaster {
 			r.counts.elections++
@@ -230,7 +230,7 @@ func (r *Replica) noteTrace(now core.Instant, events []core.Event) {
 
 // startJobs starts the jobs that are due. After a fatal error it starts none: the log may have
 // failed.
-func (r *Replica) startJobs(now core.Instant) {
+func (r *Replica) startJobs(now core.Time) {
 	if r.output.Fatal != nil {
 		return
 	}
@@ -247,7 +247,7 @@ func (r *Replica) startJobs(now core.Instant) {
 }
 
 // startJob hands a job to the host with the next Output.
-func (r *Replica) startJob(kind JobKind, run func(), finish func(core.Instant)) {
+func (r *Replica) startJob(kind JobKind, run func(), finish func(core.Time)) {
 	r.output.Jobs = append(r.output.Jobs, &Job{Kind: kind, run: run, finish: finish})
 }
 
@@ -270,7 +270,7 @@ func (r *Replica) AwaitsJob() bool { return !r.idle() || r.feeder.runningReads >
 
 // Meet returns the seat of a node that has connected. A name that neither the configuration
 // nor the log knows gets a new seat; an invalid name gets core.NoSeat.
-func (r *Replica) Meet(now core.Instant, name string) core.Seat {
+func (r *Replica) Meet(now core.Time, name string) core.Seat {
 	r.step(now, core.Meet{Name: name})
 	return r.node.SeatOf(name)
 }

@@ -17,11 +17,11 @@ import (
 // run at once. The faults are package sim's business.
 type bench struct {
 	t       *testing.T
-	now     core.Instant
+	now     core.Time
 	disks   []*simdisk.Mem
 	nodes   []*Replica
 	sms     []*journal
-	wakes   []core.Instant
+	wakes   []core.Time
 	mail    []core.Envelope
 	answers map[any]Answer
 	jobs    [][]*Job // held back per node while hold is set
@@ -41,7 +41,7 @@ func newBench(t *testing.T, size int, options ...func(*bench)) *bench {
 		b.disks = append(b.disks, simdisk.NewMem(0))
 	}
 	b.nodes, b.sms = make([]*Replica, size), make([]*journal, size)
-	b.wakes, b.jobs, b.hold = make([]core.Instant, size), make([][]*Job, size), make([]bool, size)
+	b.wakes, b.jobs, b.hold = make([]core.Time, size), make([][]*Job, size), make([]bool, size)
 	for k := range size {
 		b.open(k)
 	}
@@ -98,7 +98,7 @@ func (b *bench) flush(k int) {
 	for {
 		out := r.Flush(b.now)
 		require.NoError(b.t, out.Fatal)
-		require.True(b.t, r.node.Waits() || len(r.queue.requests)+len(r.leaseReads) == 0, "who doesn't lead answers at once: the next turn may be far")
+		require.True(b.t, r.node.AcceptsRequests() || len(r.queue.requests)+len(r.leaseReads) == 0, "who doesn't lead answers at once: the next turn may be far")
 		b.mail = append(b.mail, out.Send...)
 		for _, a := range out.Answers {
 			if a.Progress != nil {
@@ -172,7 +172,7 @@ func (b *bench) until(what string, done func() bool) {
 func (b *bench) master() int {
 	for k, r := range b.nodes {
 		if r != nil {
-			if r.Reads().Leased(func() core.Instant { return b.now }) {
+			if r.Reads().Leased(func() core.Time { return b.now }) {
 				return k
 			}
 		}
@@ -287,7 +287,7 @@ func TestReplica_DropMasterFailsWaitersAndAnotherLeads(t *testing.T) {
 	require.NoError(t, b.answers["drop"].Err)
 	require.ErrorIs(t, b.answers["x"].Err, ErrOutcomeUnknown)
 	require.ErrorIs(t, b.answers["y"].Err, ErrNotMaster)
-	require.False(t, b.nodes[m].Reads().Leased(func() core.Instant { return b.now }))
+	require.False(t, b.nodes[m].Reads().Leased(func() core.Time { return b.now }))
 	for k := range b.nodes {
 		b.hold[k] = false
 	}
@@ -314,7 +314,7 @@ func TestReplica_NoViewIsTakenWhileNobodyReads(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
 	b.submit(m, "a")
-	clock := func() core.Instant { return b.now }
+	clock := func() core.Time { return b.now }
 	_, _, ok := b.nodes[m].Reads().Serve(clock)
 	require.False(t, ok, "the first reader has to ask")
 	b.nodes[m].Read("r1")

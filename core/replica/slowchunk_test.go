@@ -13,11 +13,11 @@ import (
 // slowChunks lets each chunk of a snapshot take so long on its way, one after the other.
 func (b *bench) slowChunks(takes, most time.Duration, done func() bool) {
 	type late struct {
-		at  core.Instant
+		at  core.Time
 		env core.Envelope
 	}
 	var wire []late
-	free := map[core.Seat]core.Instant{}
+	free := map[core.Seat]core.Time{}
 	for end := b.now.Add(most); b.now < end && !done(); {
 		b.mail = slices.DeleteFunc(b.mail, func(e core.Envelope) bool {
 			if e.Msg.Kind() != core.KindSnapshotChunk {

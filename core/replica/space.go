@@ -22,22 +22,22 @@ const (
 // retention. If it gets low all the same, the node refuses updates that grow the store, early
 // enough that a checkpoint can still finish and free the log.
 type spaceMonitor struct {
-	checkAt        core.Instant
+	checkAt        core.Time
 	busy           bool
-	writtenAtCheck int64        // bytes that the log had written when its growth last caused a check
-	logFree        uint64       // free bytes on the log's disk at the last check
-	storeFree      uint64       // likewise on the store's disk
-	known          bool         // a check has succeeded
-	unevaluated    bool         // evaluateSpace has not seen the last check yet
-	short          bool         // checkpoints are written early
-	dropRetention  bool         // the log's retention doesn't count
-	low            bool         // updates that grow the store are refused
-	full           bool         // a write failed for lack of space
-	retryAt        core.Instant // while full, the log is not written before this time
+	writtenAtCheck int64     // bytes that the log had written when its growth last caused a check
+	logFree        uint64    // free bytes on the log's disk at the last check
+	storeFree      uint64    // likewise on the store's disk
+	known          bool      // a check has succeeded
+	unevaluated    bool      // evaluateSpace has not seen the last check yet
+	short          bool      // checkpoints are written early
+	dropRetention  bool      // the log's retention doesn't count
+	low            bool      // updates that grow the store are refused
+	full           bool      // a write failed for lack of space
+	retryAt        core.Time // while full, the log is not written before this time
 }
 
 // noteDiskFull records that a write failed for lack of space, and schedules the retry.
-func (r *Replica) noteDiskFull(now core.Instant) {
+func (r *Replica) noteDiskFull(now core.Time) {
 	r.handOverForSpace(now)
 	r.space.full, r.space.low = true, true
 	r.space.retryAt = now.Add(diskFullRetry)
@@ -46,14 +46,14 @@ func (r *Replica) noteDiskFull(now core.Instant) {
 
 // noteWritten schedules a check after each half segment. bytes is the total that the log has
 // written since the start.
-func (s *spaceMonitor) noteWritten(now core.Instant, bytes, segment int64) {
+func (s *spaceMonitor) noteWritten(now core.Time, bytes, segment int64) {
 	if bytes-s.writtenAtCheck >= segment/2 {
 		s.writtenAtCheck, s.checkAt = bytes, now
 	}
 }
 
 // spaceCheckDue is when tickSpace has something to do.
-func (r *Replica) spaceCheckDue() core.Instant {
+func (r *Replica) spaceCheckDue() core.Time {
 	if r.space.busy {
 		return core.Never
 	}
@@ -61,7 +61,7 @@ func (r *Replica) spaceCheckDue() core.Instant {
 }
 
 // tickSpace checks the free space. That is a system call, so it runs as a job.
-func (r *Replica) tickSpace(now core.Instant) {
+func (r *Replica) tickSpace(now core.Time) {
 	s := &r.space
 	if now < r.spaceCheckDue() {
 		return
@@ -73,7 +73,7 @@ func (r *Replica) tickSpace(now core.Instant) {
 		log, err = r.disk.Free()
 		store, err2 = r.sm.Free()
 	}
-	r.startJob(JobUpkeep, run, func(now core.Instant) {
+	r.startJob(JobUpkeep, run, func(now core.Time) {
 		s.busy = false
 		if err == nil && err2 == nil {
 			s.logFree, s.storeFree, s.known, s.unevaluated = log, store, true, true
@@ -84,9 +84,9 @@ func (r *Replica) tickSpace(now core.Instant) {
 
 // handOverForSpace makes one attempt to hand over when a master's space becomes low: another
 // node may have more. Call it before setting space.low.
-func (r *Replica) handOverForSpace(now core.Instant) {
+func (r *Replica) handOverForSpace(now core.Time) {
 	if !r.space.low && r.node.Role() == core.RoleMaster {
-		r.tryHandOver(now, &handOver{to: core.NoSeat, onDone: func(core.Instant, error) {}})
+		r.tryHandOver(now, &handOver{to: core.NoSeat, onDone: func(core.Time, error) {}})
 	}
 }
 
@@ -94,12 +94,12 @@ func (r *Replica) handOverForSpace(now core.Instant) {
 // segment free, or the store less than the running and the next checkpoint may write plus a
 // segment, since the log may share its disk. The state machine can't be asked during an apply
 // job, so noteApplied calls this again afterwards.
-func (r *Replica) evaluateSpace(now core.Instant) {
+func (r *Replica) evaluateSpace(now core.Time) {
 	s := &r.space
 	if !s.known || r.applier.busy {
 		return
 	}
-	segment := uint64(r.cfg.SegmentBytes)
+	segment := uint64(r.cfg.TLogMaxSize)
 	need := uint64(r.sm.Need()) + segment
 	wanted := need + max((shortSegments-1)*segment, shortBytes)
 	s.short, s.dropRetention = min(s.logFree, s.storeFree) < wanted, s.logFree < wanted
@@ -127,7 +127,7 @@ func (r *Replica) checkpointForSpace() {
 	}
 	applied := r.applier.applied
 	gains := r.log.Collapsible(applied+1, 1) > r.log.Collapsible(r.restartNeedsFrom(), 1)
-	if gains || r.sm.Need() > r.cfg.SegmentBytes {
+	if gains || r.sm.Need() > r.cfg.TLogMaxSize {
 		r.orders.checkpoints = append(r.orders.checkpoints, checkpointWait{instance: applied, both: true, forSpace: true})
 	}
 }

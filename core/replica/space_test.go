@@ -12,7 +12,7 @@ import (
 // narrow gives every node a log of small segments that its configuration wants to keep whole.
 func narrow(b *bench) {
 	b.configure = func(_ int, c *Config) {
-		c.SegmentBytes, c.CacheBytes, c.Reserve = 1<<20, 1, 2<<20
+		c.TLogMaxSize, c.LogCacheBytes, c.Reserve = 1<<20, 1, 2<<20
 		c.Retention = tlog.Retention{Bytes: 1 << 40}
 	}
 }

@@ -11,51 +11,51 @@ import (
 
 // Status describes a Replica at one moment, for people and tools.
 type Status struct {
-	Name        string
-	Role        core.Role
-	Serving     bool   // master, past its barrier, lease held
-	Takes       bool   // updates are queued, not refused: the node is master, or about to be again
-	Master      string // as far as known; "" if none
-	Ballot      core.Ballot
-	Promised    core.Ballot
-	Commit      core.Instance
-	Applied     core.Instance
-	Last        core.Instance // last accepted
-	InFlight    int
-	Queued      int
-	LeaseLeft   time.Duration
-	Patience    time.Duration // how long it waits, as a master, for an update to be chosen
-	Stays       time.Duration // how long it stays master, though the others learn nothing from it
-	Waiting     string        // why this node doesn't vote, lead or get updates chosen, and which nodes are missing
-	Incarnation core.Incarnation
-	Cluster     core.Incarnation
-	Voter       bool
-	Heard       core.Instance     // highest instance that any node has reported as chosen
-	Vote        core.Vote         // of this node
-	Votes       []VoterStatus     // what it knows of all voters, itself included; empty until the cluster is founded
-	Members     core.Membership   // as far as this node knows what is chosen
-	Joining     map[string]string // on a master: what each node that is to get a vote waits for
+	Name            string
+	Role            core.Role
+	Serving         bool   // master, past its barrier, lease held
+	AcceptsRequests bool   // updates are queued, not refused: the node is master, or about to be again
+	Master          string // as far as known; "" if none
+	Ballot          core.Ballot
+	Promised        core.Ballot
+	Commit          core.Instance
+	Applied         core.Instance
+	Last            core.Instance // last accepted
+	InFlight        int
+	Queued          int
+	LeaseLeft       time.Duration
+	StallTimeout    time.Duration // how long it waits, as a master, for an update to be chosen
+	LagBackoff      time.Duration // how long it stays master, though the others learn nothing from it
+	Waiting         string        // why this node doesn't vote, lead or get updates chosen, and which nodes are missing
+	Incarnation     core.Incarnation
+	Cluster         core.Incarnation
+	Voter           bool
+	HeardCommit     core.Instance     // highest instance that any node has reported as chosen
+	Vote            core.Vote         // of this node
+	Votes           []VoterStatus     // what it knows of all voters, itself included; empty until the cluster is founded
+	Members         core.Membership   // as far as this node knows what is chosen
+	Joining         map[string]string // on a master: what each node that is to get a vote waits for
 
 	Counters
 	// ReplayFrom and ReplayThrough are what this start had to execute again.
-	ReplayFrom, ReplayThrough core.Instance
-	Checkpoint, Older         core.Instance // of the two checkpoints on disk
-	Frozen                    core.Instance // instance of the immutable state that is being written; 0: none
-	Slices                    uint64        // slices of checkpoints and of the store's upkeep since the start
-	Full                      bool          // apply waits for the running checkpoint
-	Log                       tlog.Stats
-	Kept                      core.Instance // the log is needed from here on
-	UpkeepError               string
-	DiskFree                  uint64 // bytes, for the log or the store, whichever has less; 0: not known
-	DiskLow, DiskFull         bool   // growth is refused; a write failed for lack of space
-	Verdict                   core.Verdict
-	Diverged                  uint64 // how often this node was found to differ
-	Rebuilding                bool
-	Install                   InstallStatus
-	Exports                   int    // snapshots that peers are reading
-	ChunksSent                uint64 // of snapshots
-	Collapsing                bool
-	Protocol                  ProtocolStatus
+	ReplayFrom, ReplayThrough   core.Instance
+	Checkpoint, OlderCheckpoint core.Instance // of the two checkpoints on disk
+	Immutable                   core.Instance // instance of the immutable state that is being written; 0: none
+	Slices                      uint64        // slices of checkpoints and of the store's upkeep since the start
+	Full                        bool          // apply waits for the running checkpoint
+	Log                         tlog.Stats
+	LogNeededFrom               core.Instance // the log is needed from here on
+	UpkeepError                 string
+	DiskFree                    uint64 // bytes, for the log or the store, whichever has less; 0: not known
+	DiskLow, DiskFull           bool   // growth is refused; a write failed for lack of space
+	Verdict                     core.Verdict
+	Diverged                    uint64 // how often this node was found to differ
+	Rebuilding                  bool
+	Install                     InstallStatus
+	Exports                     int    // snapshots that peers are reading
+	ChunksSent                  uint64 // of snapshots
+	Collapsing                  bool
+	Protocol                    ProtocolStatus
 	// Refused counts refused messages and identities by reason.
 	Refused map[string]uint64
 }
@@ -80,11 +80,11 @@ type InstallStatus struct {
 }
 
 // Status describes the replica at now.
-func (r *Replica) Status(now core.Instant) Status {
+func (r *Replica) Status(now core.Time) Status {
 	n := r.node
-	s := Status{Name: r.cfg.nodeName(), Role: n.Role(), Takes: n.Waits(), Ballot: n.Ballot(), Promised: n.Promised(),
+	s := Status{Name: r.cfg.nodeName(), Role: n.Role(), AcceptsRequests: n.AcceptsRequests(), Ballot: n.Ballot(), Promised: n.Promised(),
 		Commit: n.Commit(), Applied: r.applier.applied, Last: n.Last(), InFlight: n.InFlight(),
-		Queued: len(r.queue.requests), Patience: n.Patience(), Stays: n.Stays(), Incarnation: r.cfg.Core.Incarnation, Cluster: n.Cluster(), Voter: n.Voter(), Heard: n.Heard(), Vote: n.Vote(),
+		Queued: len(r.queue.requests), StallTimeout: n.StallTimeout(), LagBackoff: n.LagBackoff(), Incarnation: r.cfg.Core.Incarnation, Cluster: n.Cluster(), Voter: n.Voter(), HeardCommit: n.HeardCommit(), Vote: n.Vote(),
 		Counters: Counters{Elections: r.counts.elections, Batches: r.counts.batches, Syncs: r.counts.syncs, Updates: r.counts.updates},
 		Members:  n.Membership(), Joining: n.Joining(), Waiting: r.waitingFor(), Refused: map[string]uint64{}}
 	r.stateStatus(now, &s)
@@ -104,11 +104,11 @@ func (r *Replica) Status(now core.Instant) Status {
 }
 
 // stateStatus fills in the fields about store, log and disk.
-func (r *Replica) stateStatus(now core.Instant, s *Status) {
+func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.ReplayFrom, s.ReplayThrough = r.replay.from, r.replay.through
-	s.Checkpoint, s.Older = r.sm.Checkpoints()
-	s.Frozen, s.Slices, s.Full = r.checkpointer.immutable, r.checkpointer.slices, r.memoryFull
-	s.Log, s.Kept, s.UpkeepError = r.log.Stats(), r.logNeededFrom(now), r.upkeep.lastError
+	s.Checkpoint, s.OlderCheckpoint = r.sm.Checkpoints()
+	s.Immutable, s.Slices, s.Full = r.checkpointer.immutable, r.checkpointer.slices, r.memoryFull
+	s.Log, s.LogNeededFrom, s.UpkeepError = r.log.Stats(), r.logNeededFrom(now), r.upkeep.lastError
 	s.DiskFree, s.DiskLow, s.DiskFull = min(r.space.logFree, r.space.storeFree), r.space.low, r.space.full
 	s.Verdict, s.Diverged, s.Rebuilding = r.verdict, r.counts.diverged, r.rebuilding
 	in := &r.installer
@@ -140,7 +140,7 @@ func (r *Replica) waitingFor() string {
 		return "the log is damaged: the node votes again when it has learned from the others what is gone"
 	case r.node.Exhausted():
 		return "no ballot is left in which this node could be elected: move the data to a new cluster"
-	case r.node.Role() == core.RoleBlank && r.cfg.Core.Existing != "":
+	case r.node.Role() == core.RoleBlank && r.cfg.Core.ClusterIncarnation != "":
 		return "this node's log directory is empty, though cluster_incarnation says that the cluster exists: look whether its disk is mounted. It joins as soon as a member that its file lists is up (arakoon member ls -o ini prints the present file); a new member after arakoon member add"
 	case r.node.LacksLog():
 		return "this node has a store and an empty log directory: look whether that disk is mounted. It joins as soon as a node of the store's cluster is up; to found a new one, move the store away"

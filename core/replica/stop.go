@@ -15,13 +15,13 @@ type stopping struct {
 	// heartbeat. Exiting earlier closes connections and may lose the release of the lease: a peer
 	// that misses it keeps its grant, and the new master is one vote short for a lease period.
 	// Never: the node isn't waiting.
-	successorDeadline core.Instant
+	successorDeadline core.Time
 }
 
 // Stop prepares a clean stop: a master hands over, then what is applied is
 // written to the tree, so that the next start has little to replay. The Answer
 // says that the host may close; it needn't wait for it.
-func (r *Replica) Stop(now core.Instant, tag any) {
+func (r *Replica) Stop(now core.Time, tag any) {
 	if r.stopping.begun {
 		r.answer(Answer{Tag: tag})
 		return
@@ -38,7 +38,7 @@ func (r *Replica) Stop(now core.Instant, tag any) {
 // stopWithError ends the process because it can no longer apply chosen entries. A master hands
 // over first. Otherwise, after a restart, it would be the only node that needn't wait for its
 // old lease, so it would be elected and fail again, for ever.
-func (r *Replica) stopWithError(now core.Instant, why error) {
+func (r *Replica) stopWithError(now core.Time, why error) {
 	switch {
 	case r.stopping.failure != nil: // already stopping for an earlier error
 	case r.node.Role() != core.RoleMaster:
@@ -51,14 +51,14 @@ func (r *Replica) stopWithError(now core.Instant, why error) {
 }
 
 // handOverForStop hands over, and then starts the wait for the successor's heartbeat.
-func (r *Replica) handOverForStop(now core.Instant) {
-	r.tryHandOver(now, &handOver{to: core.NoSeat, deadline: now.Add(r.handOverTimeout()), onDone: func(now core.Instant, _ error) {
+func (r *Replica) handOverForStop(now core.Time) {
+	r.tryHandOver(now, &handOver{to: core.NoSeat, deadline: now.Add(r.handOverTimeout()), onDone: func(now core.Time, _ error) {
 		r.stopping.successorDeadline = now.Add(r.cfg.Core.LeasePeriod / 2)
 	}})
 }
 
 // stopDue is when a stop gives up waiting for the successor.
-func (r *Replica) stopDue() core.Instant {
+func (r *Replica) stopDue() core.Time {
 	if !r.stopping.begun {
 		return core.Never
 	}
@@ -66,7 +66,7 @@ func (r *Replica) stopDue() core.Instant {
 }
 
 // tickStop continues a stop once a master is known, or the wait for one has timed out.
-func (r *Replica) tickStop(now core.Instant) {
+func (r *Replica) tickStop(now core.Time) {
 	if due := r.stopDue(); due != core.Never && (now >= due || r.node.Master() != core.NoSeat) {
 		r.stopping.successorDeadline = core.Never
 		r.finishStop()

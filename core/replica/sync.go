@@ -16,7 +16,7 @@ const syncMarkerAfter = time.Second
 
 // syncDue is when startSync has something to do without a new append. If blocked is true,
 // new appends must wait for that time as well.
-func (r *Replica) syncDue() (due core.Instant, blocked bool) {
+func (r *Replica) syncDue() (due core.Time, blocked bool) {
 	switch {
 	case r.syncing:
 		return core.Never, true
@@ -29,7 +29,7 @@ func (r *Replica) syncDue() (due core.Instant, blocked bool) {
 
 // startSync starts the next write to the log: the new segment above an installed snapshot,
 // else the pending appends as one batch, else a sync marker.
-func (r *Replica) startSync(now core.Instant) {
+func (r *Replica) startSync(now core.Time) {
 	if due, blocked := r.syncDue(); blocked && now < due {
 		return
 	}
@@ -43,7 +43,7 @@ func (r *Replica) startSync(now core.Instant) {
 	j := r.log.NextSync()
 	if j == nil && now >= r.syncMarkerAt {
 		r.syncMarkerAt = core.Never
-		j = r.log.NextSeal()
+		j = r.log.NextSyncMarker()
 	}
 	if j == nil {
 		r.space.full = false // no write waits for space; the next write finds out again
@@ -51,13 +51,13 @@ func (r *Replica) startSync(now core.Instant) {
 	}
 	r.syncing = true
 	r.syncMarkerAt = core.Never // set again when this sync is done: a slow one must not be waited for by spinning
-	r.startJob(JobSync, j.Run, func(now core.Instant) { r.finishSync(now, j) })
+	r.startJob(JobSync, j.Run, func(now core.Time) { r.finishSync(now, j) })
 }
 
 // finishSync sends the messages that waited for this sync and tells the node what is durable.
 // A full disk is not fatal: the batch is written again later, and its messages wait until
 // then.
-func (r *Replica) finishSync(now core.Instant, j *tlog.SyncJob) {
+func (r *Replica) finishSync(now core.Time, j *tlog.SyncJob) {
 	r.syncing = false
 	r.counts.syncs++
 	durable, err := r.log.FinishSync(j)
@@ -70,7 +70,7 @@ func (r *Replica) finishSync(now core.Instant, j *tlog.SyncJob) {
 		return
 	}
 	r.space.full = false
-	r.space.noteWritten(now, r.log.Written(), r.cfg.SegmentBytes)
+	r.space.noteWritten(now, r.log.Written(), r.cfg.TLogMaxSize)
 	r.syncMarkerAt = now.Add(syncMarkerAfter)
 	if durable > r.durable {
 		r.durable = durable
@@ -109,7 +109,7 @@ func (r *Replica) alreadyDeferred(env *core.Envelope) bool {
 		same = equalTo(m)
 	case *core.Behind:
 		same = equalTo(m)
-	case *core.Ask:
+	case *core.PreVote:
 		same = equalTo(m)
 	case *core.Prepare:
 		same = equalTo(m)

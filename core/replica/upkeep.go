@@ -19,7 +19,7 @@ const upkeepEvery = time.Second
 // upkeep compresses, removes and prepares segments of the log, one job at a time.
 type upkeep struct {
 	busy  bool
-	dueAt core.Instant
+	dueAt core.Time
 	// fed[seat] is what was last sent to a peer, and when.
 	fed       []feedProgress
 	done      uint64
@@ -28,14 +28,14 @@ type upkeep struct {
 
 type feedProgress struct {
 	from   core.Instance
-	sentAt core.Instant
+	sentAt core.Time
 }
 
 // scheduleSoon brings the next check for upkeep forward.
-func (u *upkeep) scheduleSoon(now core.Instant) { u.dueAt = min(u.dueAt, now.Add(upkeepEvery/10)) }
+func (u *upkeep) scheduleSoon(now core.Time) { u.dueAt = min(u.dueAt, now.Add(upkeepEvery/10)) }
 
 // noteFeed notes that a peer is being fed from instance i on.
-func (u *upkeep) noteFeed(seat core.Seat, i core.Instance, now core.Instant) {
+func (u *upkeep) noteFeed(seat core.Seat, i core.Instance, now core.Time) {
 	u.fed[seat] = feedProgress{from: i, sentAt: now}
 }
 
@@ -53,7 +53,7 @@ func (r *Replica) restartNeedsFrom() core.Instance {
 // logNeededFrom is the first instance that a restart, a peer that is being fed, or an open
 // export needs. Peers don't count while space is low or the log is far above its retention:
 // they can fetch a newer snapshot instead.
-func (r *Replica) logNeededFrom(now core.Instant) core.Instance {
+func (r *Replica) logNeededFrom(now core.Time) core.Instance {
 	keep := r.restartNeedsFrom()
 	if keep == 0 || r.space.low || r.log.Stats().Bytes > r.cfg.Retention.Bytes+feedHoldBytes {
 		return keep
@@ -70,7 +70,7 @@ func (r *Replica) logNeededFrom(now core.Instant) core.Instance {
 }
 
 // upkeepDue is when startUpkeep has something to do.
-func (r *Replica) upkeepDue() core.Instant {
+func (r *Replica) upkeepDue() core.Time {
 	if r.upkeep.busy || r.quiescing() || r.stopped() {
 		return core.Never
 	}
@@ -78,7 +78,7 @@ func (r *Replica) upkeepDue() core.Instant {
 }
 
 // startUpkeep hands out the next piece of work on the log.
-func (r *Replica) startUpkeep(now core.Instant) {
+func (r *Replica) startUpkeep(now core.Time) {
 	u := &r.upkeep
 	if now < r.upkeepDue() {
 		return
@@ -95,7 +95,7 @@ func (r *Replica) startUpkeep(now core.Instant) {
 		return
 	}
 	u.busy = true
-	r.startJob(JobUpkeep, j.Run, func(now core.Instant) { r.finishUpkeep(now, j) })
+	r.startJob(JobUpkeep, j.Run, func(now core.Time) { r.finishUpkeep(now, j) })
 }
 
 // retention is how much of the log stays below logNeededFrom. An operator's collapse or a
@@ -110,7 +110,7 @@ func (r *Replica) retention() tlog.Retention {
 	return r.cfg.Retention
 }
 
-func (r *Replica) finishUpkeep(now core.Instant, j *tlog.UpkeepJob) {
+func (r *Replica) finishUpkeep(now core.Time, j *tlog.UpkeepJob) {
 	u := &r.upkeep
 	u.busy = false
 	u.done++

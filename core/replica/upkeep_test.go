@@ -19,7 +19,7 @@ func small(freeze int) func(*bench) {
 	return func(b *bench) {
 		b.freeze = freeze
 		b.configure = func(_ int, c *Config) {
-			c.MaxEntries, c.CacheBytes = 5, 1
+			c.TLogMaxEntries, c.LogCacheBytes = 5, 1
 			c.Retention = tlog.Retention{}
 		}
 	}
@@ -73,7 +73,7 @@ func TestReplica_TheLogIsCutBelowTheOlderCheckpoint(t *testing.T) {
 	b.write(m, 0, 100)
 	b.until("a short log", func() bool { return b.status(m).Log.First > 50 })
 	st := b.status(m)
-	require.LessOrEqual(t, st.Log.First, st.Older+1, "a restart from the older checkpoint needs the rest")
+	require.LessOrEqual(t, st.Log.First, st.OlderCheckpoint+1, "a restart from the older checkpoint needs the rest")
 }
 
 func TestReplica_ANodeThatWasAwayTooLongGetsASnapshot(t *testing.T) {
@@ -164,7 +164,7 @@ func TestReplica_HalfASnapshotGoesWhenTheLogIsFaster(t *testing.T) {
 
 func TestReplica_CollapseByHandTellsItsSteps(t *testing.T) {
 	b := newBench(t, 1, func(b *bench) {
-		b.configure = func(_ int, c *Config) { c.MaxEntries, c.Retention.Bytes = 5, 1<<30 }
+		b.configure = func(_ int, c *Config) { c.TLogMaxEntries, c.Retention.Bytes = 5, 1<<30 }
 	})
 	b.elect()
 	b.write(0, 0, 60)
@@ -183,7 +183,7 @@ func TestReplica_CollapseByHandTellsItsSteps(t *testing.T) {
 // order hears all of its steps, whenever it came.
 func TestReplica_CollapsesThatAreOrderedTogetherRunOnce(t *testing.T) {
 	b := newBench(t, 1, func(b *bench) {
-		b.configure = func(_ int, c *Config) { c.MaxEntries, c.Retention.Bytes = 5, 1<<30 }
+		b.configure = func(_ int, c *Config) { c.TLogMaxEntries, c.Retention.Bytes = 5, 1<<30 }
 	})
 	b.elect()
 	b.write(0, 0, 60)
@@ -214,7 +214,7 @@ func TestReplica_StopLeavesNothingToReplay(t *testing.T) {
 	b.write(m, 0, 20)
 	b.nodes[m].Stop(b.now, "stop")
 	b.until("stopped", func() bool { _, ok := b.answers["stop"]; return ok })
-	require.False(t, b.nodes[m].Reads().Leased(func() core.Instant { return b.now }))
+	require.False(t, b.nodes[m].Reads().Leased(func() core.Time { return b.now }))
 	require.NotEmpty(t, b.status(m).Master, "it has heard from its successor")
 	applied := b.status(m).Applied
 	require.NoError(t, b.nodes[m].Close())
@@ -298,7 +298,7 @@ func TestReplica_CollapseEndsAlsoWhenNothingCanGo(t *testing.T) {
 		b.until("collapsed", func() bool { _, ok := b.answers[tag]; return ok })
 	}
 	st := b.status(other)
-	require.Equal(t, st.Checkpoint, st.Older)
+	require.Equal(t, st.Checkpoint, st.OlderCheckpoint)
 	b.kill(m)
 	b.kill(other)
 	b.open(other) // alone, so it applies nothing
@@ -338,13 +338,13 @@ func TestReplica_GrowthNeedsSpaceOnBothDisks(t *testing.T) {
 	b := newBench(t, 1)
 	b.elect()
 	store := simdisk.NewMem(0)
-	b.sms[0].d, b.sms[0].needs = store, 10*DefaultSegmentBytes
+	b.sms[0].d, b.sms[0].needs = store, 10*DefaultTLogMaxSize
 	for _, c := range []struct {
 		log, store int64 // segments' worth that is free
 		low        bool
 	}{{2, 20, false}, {2, 5, true}, {2, 20, false}, {0, 20, true}} {
-		b.disks[0].SetCapacity(b.disks[0].Used() + c.log*DefaultSegmentBytes + 1)
-		store.SetCapacity(c.store * DefaultSegmentBytes)
+		b.disks[0].SetCapacity(b.disks[0].Used() + c.log*DefaultTLogMaxSize + 1)
+		store.SetCapacity(c.store * DefaultTLogMaxSize)
 		b.pass(2 * spaceEvery)
 		require.Equal(t, c.low, b.status(0).DiskLow, "%+v", c)
 	}
@@ -446,7 +446,7 @@ func TestReplica_DropMasterStepsDownThoughNobodyTakesOver(t *testing.T) {
 	b.until("both ended", func() bool { return len(b.answers) == 2 })
 	require.Error(t, b.answers["over"].Err)
 	require.NoError(t, b.answers["drop"].Err)
-	require.False(t, b.nodes[m].Reads().Leased(func() core.Instant { return b.now }))
+	require.False(t, b.nodes[m].Reads().Leased(func() core.Time { return b.now }))
 }
 
 func TestReplica_QueuedUpdatesFailWhenTheMasterStepsDown(t *testing.T) {

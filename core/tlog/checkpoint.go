@@ -12,9 +12,9 @@ import (
 // old one if it turns up again. The store is not changed for that, so there is no order of
 // writes on two disks that a crash could break.
 
-// Beside fills in the options that describe the state machine. The state machine must have
+// SetStateMachine fills in the options that describe the state machine. The state machine must have
 // applied nothing since it was opened.
-func (o *Options) Beside(sm core.StateMachine) {
+func (o *Options) SetStateMachine(sm core.StateMachine) {
 	o.Checkpoint, _ = sm.Checkpoints()
 	o.Installed, o.Setting, o.Owner, o.Keep = sm.Installed(), sm.Setting(), sm.Owner(), sm.Keep
 }
@@ -117,7 +117,7 @@ func (l *Log) readOnlyLog(chain segmentChain) (*Log, error) {
 func laterSetting(current, next []byte) []byte {
 	c, errC := core.DecodeSetting(current)
 	n, errN := core.DecodeSetting(next)
-	if len(next) == 0 || errC == nil && errN == nil && c.At > n.At {
+	if len(next) == 0 || errC == nil && errN == nil && c.Instance > n.Instance {
 		return current
 	}
 	return next

@@ -193,7 +193,7 @@ func TestLogAgainstAModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := simdisk.NewMem(0)
 		o := options()
-		o.MaxEntries = rapid.IntRange(0, 9).Draw(t, "max entries")
+		o.TLogMaxEntries = rapid.IntRange(0, 9).Draw(t, "max entries")
 		o.Preallocate = int64(rapid.IntRange(0, 3).Draw(t, "ahead") * pageBytes)
 		l, _, err := Open(d, o)
 		require.NoError(t, err)

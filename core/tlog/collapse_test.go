@@ -68,7 +68,7 @@ func TestRemovedSegmentsThatComeBackDontCount(t *testing.T) {
 func TestNoticesOfDamageAreNotSkipped(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
-	o.MaxEntries = 3
+	o.TLogMaxEntries = 3
 	l, _ := mustOpen(t, d, o)
 	appendSync(t, l, 1, promised(1, 0), accepted(1, 1, "old"))
 	appendSync(t, l, 2, promised(2, 0), accepted(1, 2, "new"))

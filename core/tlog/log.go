@@ -11,10 +11,10 @@ import (
 
 // Defaults of Options.
 const (
-	DefaultSegmentBytes = 64 << 20
-	DefaultCacheBytes   = 64 << 20
+	DefaultTLogMaxSize = 64 << 20
+	DefaultCacheBytes  = 64 << 20
 	// DefaultReserve is what production keeps in the reserve file: two segments.
-	DefaultReserve = 2 * DefaultSegmentBytes
+	DefaultReserve = 2 * DefaultTLogMaxSize
 )
 
 // Options is what Open needs.
@@ -23,8 +23,8 @@ type Options struct {
 	ClusterID string // a log of another cluster or node is refused
 	Node      string
 
-	SegmentBytes int64 // a segment rolls before it grows beyond; 0: DefaultSegmentBytes
-	MaxEntries   int   // or when it has as many entries; 0: no such rule
+	TLogMaxSize    int64 // a segment rolls before it grows beyond; 0: DefaultTLogMaxSize
+	TLogMaxEntries int   // or when it has as many entries; 0: no such rule
 	// Preallocate is how many bytes of zeros are written ahead of use at a time; 0: none.
 	Preallocate int64
 	CacheBytes  int64 // newest entries kept in memory for Cached; 0: DefaultCacheBytes
@@ -65,7 +65,7 @@ func (o *Options) complete() error {
 	if o.Rand == nil {
 		assertf("Options without Rand")
 	}
-	o.SegmentBytes = cmp.Or(o.SegmentBytes, DefaultSegmentBytes)
+	o.TLogMaxSize = cmp.Or(o.TLogMaxSize, DefaultTLogMaxSize)
 	o.CacheBytes = cmp.Or(o.CacheBytes, DefaultCacheBytes)
 	o.BatchBytes = cmp.Or(o.BatchBytes, DefaultBatchBytes)
 	o.Dir = cmp.Or(o.Dir, ".")
@@ -74,11 +74,11 @@ func (o *Options) complete() error {
 
 // stepBytes returns how many bytes to handle in one step: limit, or an eighth of a segment if
 // that is less. So small segments, as in tests, are handled in several steps too.
-func (o *Options) stepBytes(limit int64) int64 { return min(limit, o.SegmentBytes/8) }
+func (o *Options) stepBytes(limit int64) int64 { return min(limit, o.TLogMaxSize/8) }
 
-// Piece returns limit, or an eighth of a segment if that is less. Callers size their own steps
+// StepBytes returns limit, or an eighth of a segment if that is less. Callers size their own steps
 // by it.
-func (l *Log) Piece(limit int) int { return int(l.opts.stepBytes(int64(limit))) }
+func (l *Log) StepBytes(limit int) int { return int(l.opts.stepBytes(int64(limit))) }
 
 // Opened is what Open found.
 type Opened struct {

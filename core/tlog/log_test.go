@@ -76,7 +76,7 @@ func TestAppendSyncReadReopen(t *testing.T) {
 	l, opened := mustOpen(t, d, options())
 	require.Equal(t, core.Restored{}, opened.Restored)
 	require.Nil(t, l.NextSync())
-	require.Nil(t, l.NextSeal())
+	require.Nil(t, l.NextSyncMarker())
 
 	var want []core.Entry
 	pos := core.Position(0)
@@ -116,7 +116,7 @@ func TestBatchesHoldAtMost128Records(t *testing.T) {
 	var durables, commits []int
 	for j := l.NextSync(); j != nil; j = l.NextSync() {
 		require.Nil(t, l.NextSync(), "one at a time")
-		require.Nil(t, l.NextSeal())
+		require.Nil(t, l.NextSyncMarker())
 		commits = append(commits, int(j.state.Commit))
 		j.Run()
 		p, err := l.FinishSync(j)
@@ -215,27 +215,27 @@ func TestHighestBallotPerInstanceCounts(t *testing.T) {
 func TestSyncMarkerIsWrittenOnceWhenIdle(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
-	require.Nil(t, l.NextSeal(), "nothing was written")
+	require.Nil(t, l.NextSyncMarker(), "nothing was written")
 	l.Append([]core.Record{accepted(1, 1, "a")}, promised(1, 0), 1)
-	require.Nil(t, l.NextSeal(), "something waits")
+	require.Nil(t, l.NextSyncMarker(), "something waits")
 	syncAll(t, l)
-	j := l.NextSeal()
+	j := l.NextSyncMarker()
 	require.NotNil(t, j)
 	require.Nil(t, l.NextSync())
 	j.Run()
 	p, err := l.FinishSync(j)
 	require.NoError(t, err)
 	require.Equal(t, core.Position(1), p)
-	require.Nil(t, l.NextSeal(), "the marker is there")
+	require.Nil(t, l.NextSyncMarker(), "the marker is there")
 	appendSync(t, l, 2, promised(2, 0))
-	require.NotNil(t, l.NextSeal(), "a promise wants a sync marker as well")
+	require.NotNil(t, l.NextSyncMarker(), "a promise wants a sync marker as well")
 }
 
 func TestRollsBySizeAndByEntries(t *testing.T) {
 	for name, change := range map[string]func(*Options){
-		"size":    func(o *Options) { o.SegmentBytes = 8 * pageBytes },
-		"entries": func(o *Options) { o.MaxEntries = 3 },
-		"ahead":   func(o *Options) { o.SegmentBytes, o.Preallocate = 10*pageBytes, 3*pageBytes },
+		"size":    func(o *Options) { o.TLogMaxSize = 8 * pageBytes },
+		"entries": func(o *Options) { o.TLogMaxEntries = 3 },
+		"ahead":   func(o *Options) { o.TLogMaxSize, o.Preallocate = 10*pageBytes, 3*pageBytes },
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := simdisk.NewMem(0)
@@ -300,7 +300,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	require.Equal(t, core.Position(1), p)
 	l.Append(nil, promised(2, 0), 3)
 	require.Nil(t, l.NextSync())
-	require.Nil(t, l.NextSeal())
+	require.Nil(t, l.NextSyncMarker())
 	require.NoError(t, l.Close())
 	// The bytes can be read back, but nothing says that they are durable: the next
 	// open must not rest on them.
@@ -355,7 +355,7 @@ func TestReadsBeyondWhatIsHeld(t *testing.T) {
 func TestReadRunsAreWhole(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
-	o.MaxEntries = 1000
+	o.TLogMaxEntries = 1000
 	l, _ := mustOpen(t, d, o)
 	value := string(make([]byte, 3000))
 	const n = 3000

@@ -22,7 +22,7 @@ type SegmentInfo struct {
 	Base        core.Instance // what is below is void
 	Follows     uint64        // 0: none
 	Replaces    uint64        // 0: none
-	Sealed      bool          // something behind its last entries shows that they were synced
+	KnownSynced bool          // something behind its last entries shows that they were synced
 	Counts      bool          // it is a part of the log; else the next start removes it
 	// Damage says what can't be read, one sentence each.
 	Damage []string
@@ -158,7 +158,7 @@ func (s *SegmentInfo) describe(f *segmentFile, next *segmentHeader, bodies bool)
 	if next != nil && l.last == next.prevLast && !slices.Equal(l.table, next.prevTable) {
 		l.damage("the header of %s names other records than batch %d has", segmentName(next.number), l.last)
 	}
-	s.Sealed = l.empty || next != nil || head.lastCarried >= l.last
+	s.KnownSynced = l.empty || next != nil || head.lastCarried >= l.last
 	if c, ok := f.segmentReader.(*compressedReader); ok {
 		s.Damage = append(s.Damage, c.damage...)
 	}

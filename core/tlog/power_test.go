@@ -31,7 +31,7 @@ type historyAppend struct {
 // historyOptions roll twice within the history.
 func historyOptions() Options {
 	o := options()
-	o.MaxEntries = 6
+	o.TLogMaxEntries = 6
 	return o
 }
 
@@ -82,7 +82,7 @@ func (h *history) run(d *simdisk.Mem) error {
 			add(promised(1, 1), accepted(3, 1, "c"+big), accepted(4, 1, "d"))
 			return sync(l.NextSync())
 		},
-		func() error { return sync(l.NextSeal()) },
+		func() error { return sync(l.NextSyncMarker()) },
 		func() error { add(promised(2, 2), accepted(3, 2, "C"), accepted(4, 2, "D")); return sync(l.NextSync()) },
 		func() error { add(promised(2, 4), accepted(5, 2, "e")); return sync(l.NextSync()) },
 		func() error { add(promised(3, 4)); return sync(l.NextSync()) },
@@ -94,7 +94,7 @@ func (h *history) run(d *simdisk.Mem) error {
 		reopen,
 		reopen,
 		func() error { add(promised(3, 10), accepted(11, 3, "k")); return sync(l.NextSync()) },
-		func() error { return sync(l.NextSeal()) },
+		func() error { return sync(l.NextSyncMarker()) },
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {

@@ -280,8 +280,8 @@ func (r *recovery) loseSetting(commit core.Instance) {
 // instances that the old ones decided.
 func (r *recovery) chosenBySetting() core.Instance {
 	s, err := core.DecodeSetting(r.setting)
-	if err != nil || s.Members.At == 0 {
+	if err != nil || s.Members.Instance == 0 {
 		return 0
 	}
-	return min(s.At, r.last)
+	return min(s.Instance, r.last)
 }

@@ -291,7 +291,7 @@ func TestAnOlderBallotIsNotServedForADamagedNewerOne(t *testing.T) {
 func TestAnOpenRepeatsWhatTheBatchBeforeHeld(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
-	o.SegmentBytes = 1 << 16
+	o.TLogMaxSize = 1 << 16
 	l, _ := mustOpen(t, d, o)
 	appendSync(t, l, 1, promised(1, 0), accepted(1, 1, "old"))
 	appendSync(t, l, 2, promised(2, 0), accepted(1, 2, string(make([]byte, 41_000)))) // fills the segment up
@@ -481,7 +481,7 @@ func TestRotInAHeaderUnderARunningNode(t *testing.T) {
 func TestDamageInAnOlderSegmentIsKnownToEveryStart(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
-	o.SegmentBytes = 4*pageBytes + maxBatchHeader // two batches
+	o.TLogMaxSize = 4*pageBytes + maxBatchHeader // two batches
 	l, _ := mustOpen(t, d, o)
 	genesis := core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, testGenesis())}
 	appendSync(t, l, 1, promised(1, 0), genesis, accepted(1, 1, "a"))
@@ -514,7 +514,7 @@ func TestAHealedLogIsWhole(t *testing.T) {
 			require.NoError(t, d.Flip("log/001.tlog", (2+batch)*pageBytes+9, 1))
 		}
 		if roll { // the notices stay in an older segment
-			o.MaxEntries = 1
+			o.TLogMaxEntries = 1
 		}
 		var opened *Opened
 		for range 3 {

@@ -35,8 +35,8 @@ func requireSettled(t *testing.T, d *simdisk.Mem) (commit core.Instance) {
 		s, err := core.DecodeSetting(opened.Restored.Setting)
 		require.NoError(t, err)
 		commit = opened.Restored.Commit
-		require.GreaterOrEqual(t, s.At, commit, "%v", opened.Report)
-		require.Equal(t, string(settingAt(int(s.At))), string(opened.Restored.Setting))
+		require.GreaterOrEqual(t, s.Instance, commit, "%v", opened.Report)
+		require.Equal(t, string(settingAt(int(s.Instance))), string(opened.Restored.Setting))
 		require.NoError(t, l.Close())
 	}
 	return commit
@@ -131,8 +131,8 @@ func TestSetting_IsNeverBehindTheCommitIndex(t *testing.T) {
 // with the longest setting.
 func TestVoidMemberIDsAndALongSettingOutliveEverything(t *testing.T) {
 	d, o := simdisk.NewMem(0), plain()
-	o.Compress, o.SegmentBytes = true, pageBytes
-	s := core.Setting{At: 1, Version: 3, Since: 1, Waived: []string{""}}
+	o.Compress, o.TLogMaxSize = true, pageBytes
+	s := core.Setting{Instance: 1, Version: 3, Since: 1, Waived: []string{""}}
 	s.Waived[0] = strings.Repeat("x", core.MaxSettingBytes-len(core.EncodeSetting(nil, s)))
 	long := core.EncodeSetting(nil, s)
 	forgot := func(id core.MemberID) core.Record {
@@ -169,8 +169,8 @@ func TestVoidMemberIDsAndALongSettingOutliveEverything(t *testing.T) {
 func TestSetting_MembersAreNotAheadOfTheCommitIndexOfAVoter(t *testing.T) {
 	d, o := simdisk.NewMem(0), options()
 	l := filled(t, d, o, 3)
-	s := core.Setting{At: 3, Members: testGenesis().Membership()}
-	s.Members.At = 3
+	s := core.Setting{Instance: 3, Members: testGenesis().Membership()}
+	s.Members.Instance = 3
 	appendSync(t, l, 4, promised(1, 3), core.Record{Kind: core.RecordSetting, Bytes: core.EncodeSetting(nil, s)})
 	require.NoError(t, l.Close())
 	require.NoError(t, d.Flip("log/001.tlog", 2*pageBytes+9, 1))
@@ -184,7 +184,7 @@ func TestDump_NamesMembersAndNoops(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
 	m := testGenesis().Membership()
-	m.At = 1
+	m.Instance = 1
 	appendSync(t, l, 1, promised(1, 0), accepted(1, 1, string(core.MembersValue(0, m))), accepted(2, 1, string([]byte{core.KindNoop})))
 	var out strings.Builder
 	require.NoError(t, Dump(&out, d, "log"))

@@ -151,7 +151,7 @@ const leaveSegments = 4
 func (l *Log) nextZeros(j *UpkeepJob) bool {
 	u := &l.upkeep
 	if u.zeros == nil {
-		slice, leave := l.opts.stepBytes(sliceBytes), (leaveSegments-1)*l.opts.SegmentBytes
+		slice, leave := l.opts.stepBytes(sliceBytes), (leaveSegments-1)*l.opts.TLogMaxSize
 		switch {
 		case l.opts.Reserve > 0 && !l.space.hasReserve:
 			if l.hasSpace(l.opts.Reserve + leave) {
@@ -176,10 +176,10 @@ func (l *Log) nextZeros(j *UpkeepJob) bool {
 // aheadBytes returns how long the next segment will be, about: segments that roll by
 // entries stay shorter than they may.
 func (l *Log) aheadBytes() int64 {
-	if n := len(l.segments); l.opts.MaxEntries > 0 && n > 1 && !l.segments[n-2].superseded {
-		return min(padded(l.segments[n-2].end), l.opts.SegmentBytes)
+	if n := len(l.segments); l.opts.TLogMaxEntries > 0 && n > 1 && !l.segments[n-2].superseded {
+		return min(padded(l.segments[n-2].end), l.opts.TLogMaxSize)
 	}
-	return l.opts.SegmentBytes
+	return l.opts.TLogMaxSize
 }
 
 // finishZeros records that a file of zeros is complete.

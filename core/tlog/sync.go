@@ -60,11 +60,11 @@ func (l *Log) NextSync() *SyncJob {
 	return &l.job
 }
 
-// NextSeal returns the job that writes a sync marker: an empty batch that proves to a later
+// NextSyncMarker returns the job that writes a sync marker: an empty batch that proves to a later
 // start that the batch before it was synced. It returns nil if the newest batch is a sync
 // marker, if an append is queued or a job in flight, or after a failure. The caller asks when
 // nothing was appended for a second.
-func (l *Log) NextSeal() *SyncJob {
+func (l *Log) NextSyncMarker() *SyncJob {
 	if l.writerLent || l.failed || l.endsWithMarker || !l.queue.empty() {
 		return nil
 	}

@@ -25,7 +25,7 @@ func compressedLog(t testing.TB) (*simdisk.Mem, Options, []core.Entry) {
 	t.Helper()
 	d := simdisk.NewMem(0)
 	o := options()
-	o.Compress, o.SegmentBytes, o.MaxEntries = true, 4<<20, 7
+	o.Compress, o.TLogMaxSize, o.TLogMaxEntries = true, 4<<20, 7
 	l, _ := mustOpen(t, d, o)
 	var want []core.Entry
 	for i := 1; i <= 16; i++ {
@@ -339,7 +339,7 @@ func TestStart_CompressedSegmentsKeepNoBlocks(t *testing.T) {
 	for _, checkpoint := range []core.Instance{0, 1 << 30} { // all are read; none is
 		d := simdisk.NewMem(0)
 		o := options()
-		o.Compress, o.SegmentBytes, o.MaxEntries = true, 16<<20, 128
+		o.Compress, o.TLogMaxSize, o.TLogMaxEntries = true, 16<<20, 128
 		l, _ := mustOpen(t, d, o)
 		i := 0
 		for pos := range 12 { // full batches, as under load: the next header has a table of 128 records

@@ -194,7 +194,7 @@ func (l *Log) nextCompress(j *UpkeepJob, keep core.Instance) bool {
 // hasSpace reports whether upkeep can write so many bytes and still leave space for a segment.
 func (l *Log) hasSpace(bytes int64) bool {
 	free, err := l.d.Free()
-	return err == nil && free >= l.upkeep.needFree && free >= uint64(bytes+l.opts.SegmentBytes)
+	return err == nil && free >= l.upkeep.needFree && free >= uint64(bytes+l.opts.TLogMaxSize)
 }
 
 // Run does the work.
@@ -305,7 +305,7 @@ func (l *Log) upkeepFailed(j *UpkeepJob) error {
 	case isNoSpace(j.err):
 		free, _ := l.d.Free() // where the disk doesn't tell, nothing more is made
 		u.removeTemps = j.kind != UpkeepClear
-		u.needFree = free + uint64(l.opts.SegmentBytes)
+		u.needFree = free + uint64(l.opts.TLogMaxSize)
 		return fmt.Errorf("%w: upkeep (%v): %w", ErrNoSpace, j.kind, j.err)
 	case j.kind == UpkeepCompress && !errors.As(j.err, new(syncError)):
 		u.uncompressible, u.removeTemps = append(u.uncompressible, j.compress.number), true

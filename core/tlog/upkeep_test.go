@@ -44,7 +44,7 @@ func lookAfter(t testing.TB, l *Log, keep core.Instance, retain Retention) (did 
 
 func plain() Options {
 	o := options()
-	o.MaxEntries = 3
+	o.TLogMaxEntries = 3
 	return o
 }
 
@@ -95,7 +95,7 @@ func TestAMissingSegmentThatNobodyRemovedIsRefused(t *testing.T) {
 func TestASegmentIsRemovedDuringItsCompression(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
-	o.SegmentBytes, o.Compress = 16*pageBytes, true
+	o.TLogMaxSize, o.Compress = 16*pageBytes, true
 	l, _ := mustOpen(t, d, o)
 	for i := 1; i <= 12; i++ {
 		appendSync(t, l, core.Position(i), promised(1, i-1), accepted(i, 1, strings.Repeat("v", 2*pageBytes)))
@@ -114,7 +114,7 @@ func TestASegmentIsRemovedDuringItsCompression(t *testing.T) {
 func TestTemporaryFilesAreRemovedTogether(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
-	o.SegmentBytes, o.Compress, o.Preallocate = 16*pageBytes, true, pageBytes
+	o.TLogMaxSize, o.Compress, o.Preallocate = 16*pageBytes, true, pageBytes
 	l, _ := mustOpen(t, d, o)
 	next := 1
 	add := func(segment uint64) {
@@ -181,7 +181,7 @@ func TestAReadThatMeetsARemovalUnderWay(t *testing.T) {
 func TestCompressedSegmentsAreReadLikeOthers(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
-	o.SegmentBytes, o.Compress = 5<<20, true
+	o.TLogMaxSize, o.Compress = 5<<20, true
 	l, _ := mustOpen(t, d, o)
 	want := []core.Entry{}
 	for i := 1; i <= 60; i++ {
@@ -297,7 +297,7 @@ func (f meteredFile) ReadAt(p []byte, off int64) (int, error) {
 func TestAStartReadsWhatIsAboveTheCheckpoint(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
-	o.SegmentBytes = 2 << 20
+	o.TLogMaxSize = 2 << 20
 	l, _ := mustOpen(t, d, o)
 	for i := 1; i <= 100; i++ {
 		appendSync(t, l, core.Position(i), promised(1, i-1), accepted(i, 1, strings.Repeat("x", 200<<10)))
@@ -337,7 +337,7 @@ func TestDamageBelowTheCheckpointIsFoundWhenRead(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d := simdisk.NewMem(0)
 			o := options()
-			o.MaxEntries = 4
+			o.TLogMaxEntries = 4
 			l, _ := mustOpen(t, d, o)
 			appendSync(t, l, 1, promised(1, 0), accepted(1, 1, "a"))
 			appendSync(t, l, 2, promised(1, 1), accepted(2, 1, "old"))
@@ -511,7 +511,7 @@ func TestInstallKeepsWhatIsKnownOfDamage(t *testing.T) {
 func TestUpkeepAgainstAModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := upkeepOptions()
-		o.MaxEntries = rapid.IntRange(1, 5).Draw(t, "max entries")
+		o.TLogMaxEntries = rapid.IntRange(1, 5).Draw(t, "max entries")
 		o.CacheBytes = int64(rapid.IntRange(0, 5).Draw(t, "cache") * slotBytes)
 		w := newWorld(simdisk.NewMem(0), o)
 		require.NoError(t, w.open())
@@ -853,7 +853,7 @@ func (f *rottingFile) ReadAt(p []byte, off int64) (int, error) {
 // forgotten.
 func TestWhatRotsWhileALogIsOpened(t *testing.T) {
 	origin, o := simdisk.NewMem(0), options()
-	o.SegmentBytes = 8 * windowBytes
+	o.TLogMaxSize = 8 * windowBytes
 	l := filled(t, origin, o, 5)
 	for i := 6; i < 10; i++ { // so much that the beginning is read again
 		appendSync(t, l, core.Position(i), promised(1, i-1), accepted(i, 1, strings.Repeat("x", windowBytes/2)))

@@ -23,7 +23,7 @@ func TestID_KeepsOldBuildsAwayFromWhatTheyWouldMisread(t *testing.T) {
 	genesis.Version = 2
 	for name, r := range map[string]core.Record{
 		"genesis": {Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, genesis)},
-		"setting": {Kind: core.RecordSetting, Bytes: core.EncodeSetting(nil, core.Setting{At: 2, Version: 2, Since: 2})},
+		"setting": {Kind: core.RecordSetting, Bytes: core.EncodeSetting(nil, core.Setting{Instance: 2, Version: 2, Since: 2})},
 		"entry":   {Kind: core.RecordAccepted, Instance: 2, Ballot: core.Ballot{Round: 1, Member: 1}, Bytes: core.VersionValue(2)},
 	} {
 		d := simdisk.NewMem(0)

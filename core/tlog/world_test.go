@@ -101,7 +101,7 @@ func (w *world) sync() error {
 }
 
 func (w *world) syncMarker() error {
-	if j := w.l.NextSeal(); j != nil {
+	if j := w.l.NextSyncMarker(); j != nil {
 		return w.finish(j)
 	}
 	return nil
@@ -265,7 +265,7 @@ func (w *world) check(d *simdisk.Mem) error {
 
 // setting is the record of a setting that waives one datacentre. Headers repeat it, and the genesis.
 func setting(datacentre string) core.Record {
-	return core.Record{Kind: core.RecordSetting, Bytes: core.EncodeSetting(nil, core.Setting{At: 1, Waived: []string{datacentre}})}
+	return core.Record{Kind: core.RecordSetting, Bytes: core.EncodeSetting(nil, core.Setting{Instance: 1, Waived: []string{datacentre}})}
 }
 
 func genesisRecord() core.Record {
@@ -275,7 +275,7 @@ func genesisRecord() core.Record {
 // upkeepOptions roll often and have everything on.
 func upkeepOptions() Options {
 	o := options()
-	o.MaxEntries, o.SegmentBytes = 3, 16*pageBytes
+	o.TLogMaxEntries, o.TLogMaxSize = 3, 16*pageBytes
 	o.Compress, o.Reserve, o.Preallocate = true, 4*pageBytes, pageBytes
 	return o
 }

@@ -172,8 +172,8 @@ func (w *writer) requireVersion(recs []core.Record) error {
 // full reports whether a batch of about size bytes belongs in a new segment.
 // A segment that holds no entry yet takes anything.
 func (w *writer) full(size int64) bool {
-	return w.summary.entries > 0 && (w.end+size > w.opts.SegmentBytes ||
-		w.opts.MaxEntries > 0 && w.summary.entries >= uint64(w.opts.MaxEntries))
+	return w.summary.entries > 0 && (w.end+size > w.opts.TLogMaxSize ||
+		w.opts.TLogMaxEntries > 0 && w.summary.entries >= uint64(w.opts.TLogMaxEntries))
 }
 
 // zeroFailedWrite overwrites what a write left on a full disk. Only zeros may follow a batch

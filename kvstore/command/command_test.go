@@ -88,8 +88,8 @@ func TestBound(t *testing.T) {
 		{Including(""), "", true, true}, {Excluding(""), "", false, false},
 	}
 	for _, c := range cases {
-		require.Equal(t, c.above, c.bound.Above(c.key), "%+v above %q", c.bound, c.key)
-		require.Equal(t, c.below, c.bound.Below(c.key), "%+v below %q", c.bound, c.key)
+		require.Equal(t, c.above, c.bound.AdmitsAsLower(c.key), "%+v above %q", c.bound, c.key)
+		require.Equal(t, c.below, c.bound.AdmitsAsUpper(c.key), "%+v below %q", c.bound, c.key)
 	}
 }
 

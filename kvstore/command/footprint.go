@@ -14,7 +14,9 @@ type Footprint struct {
 type Interval struct{ First, Last Bound }
 
 // Covers reports whether key is in the interval.
-func (i Interval) Covers(key string) bool { return i.First.Above(key) && i.Last.Below(key) }
+func (i Interval) Covers(key string) bool {
+	return i.First.AdmitsAsLower(key) && i.Last.AdmitsAsUpper(key)
+}
 
 // Single returns the only key that the command looks at, if that is so.
 func (f Footprint) Single() (string, bool) {

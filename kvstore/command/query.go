@@ -81,16 +81,16 @@ func Including(key string) Bound { return Bound{Key: key, Some: true, Inclusive:
 // Excluding is a bound that doesn't belong to the range.
 func Excluding(key string) Bound { return Bound{Key: key, Some: true} }
 
-// Above reports whether key is inside a range with the lower bound b.
-func (b Bound) Above(key string) bool {
+// AdmitsAsLower reports whether key is inside a range with the lower bound b.
+func (b Bound) AdmitsAsLower(key string) bool {
 	if !b.Some {
 		return b.Inclusive || key != ""
 	}
 	return key > b.Key || b.Inclusive && key == b.Key
 }
 
-// Below reports whether key is inside a range with the upper bound b.
-func (b Bound) Below(key string) bool {
+// AdmitsAsUpper reports whether key is inside a range with the upper bound b.
+func (b Bound) AdmitsAsUpper(key string) bool {
 	return !b.Some || key < b.Key || b.Inclusive && key == b.Key
 }
 

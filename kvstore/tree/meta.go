@@ -27,8 +27,8 @@ const (
 
 var metaMagic = []byte("ARKTREE\n")
 
-// Begins reports whether b is how a store's file begins.
-func Begins(b []byte) bool { return bytes.HasPrefix(b, metaMagic) }
+// HasMagic reports whether b is how a store's file begins.
+func HasMagic(b []byte) bool { return bytes.HasPrefix(b, metaMagic) }
 
 // Meta describes the state that a checkpoint holds.
 type Meta struct {

@@ -64,9 +64,9 @@ func (e *Explorer) outdated(m *machine, msg core.Message, known core.Instance) b
 	disk := &m.disk.hard
 	passed := func(b core.Ballot) bool { return !less(disk.Promised, b) } // b or a higher one is promised for good
 	switch x := msg.(type) {
-	case *core.Ask:
+	case *core.PreVote:
 		return passed(x.B)
-	case *core.AskYes:
+	case *core.PreVoteGranted:
 		return passed(x.B)
 	case *core.Prepare:
 		return less(x.B, disk.Promised)

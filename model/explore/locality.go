@@ -13,7 +13,7 @@ func datacentreOf(seat int) string { return []string{"a", "b"}[seat%2] }
 var words = [...]core.Waiver{{Datacentre: "a", Waived: true}, {Datacentre: "b", Waived: true}, {Datacentre: "a"}, {Datacentre: "b"}}
 
 func (r *run) waive(w core.Waiver) {
-	r.step(core.Waive{Datacentre: w.Datacentre, Waived: w.Waived, Ticket: 1})
+	r.step(core.Waive{Datacentre: w.Datacentre, Waived: w.Waived, RequestID: 1})
 }
 
 // goesBy checks that a node counts by what the words in its log come to, as far as it knows

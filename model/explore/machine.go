@@ -117,7 +117,7 @@ func (e *Explorer) post(env core.Envelope) uint32 {
 	}
 	m := message{env: env, hash: hashOf(e.scratch), to: uint8(env.To), place: uint16(len(e.inbox[env.To])), tries: -1}
 	switch msg := env.Msg.(type) {
-	case *core.Ask:
+	case *core.PreVote:
 		m.tries = e.ballot(attempt{msg.B, env.Epoch})
 	case *core.Prepare:
 		m.tries = e.ballot(attempt{msg.B, env.Epoch})

@@ -20,14 +20,14 @@ type replacement struct {
 // replace offers the change to a master that knows of none.
 func (r *run) replace() {
 	b, m := &r.e.bounds, r.node.Membership()
-	if r.node.Room() == 0 || m.At != 0 {
+	if r.node.FreeSlots() == 0 || m.Instance != 0 {
 		return
 	}
 	in := core.Member{Name: nameOf(b.Nodes)}
 	m.Learners, m.Joining, m.Replaces = []core.Member{in}, in.Name, nameOf(b.Replace-1)
-	m.At, m.LastID = r.node.Commit()+core.Instance(r.node.InFlight())+1, m.LastID+1
+	m.Instance, m.LastID = r.node.Commit()+core.Instance(r.node.InFlight())+1, m.LastID+1
 	in.ID, in.Incarnation = m.LastID, incarnationOf(b.Nodes)
-	m.Change = core.Change{From: m.At + core.Instance(b.Delta), Out: m.Replaces, In: in}
+	m.Change = core.Change{From: m.Instance + core.Instance(b.Delta), Removed: m.Replaces, Added: in}
 	r.step(core.Propose{Value: core.MembersValue(0, m)})
 }
 

@@ -268,7 +268,7 @@ func (r *run) crash(kept int) {
 
 // propose offers a client's value; a node without room refuses it.
 func (r *run) propose(k int) {
-	if r.node.Room() == 0 {
+	if r.node.FreeSlots() == 0 {
 		return
 	}
 	r.step(core.Propose{Value: clientValue(k)})

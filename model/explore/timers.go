@@ -9,8 +9,8 @@ import (
 // Time stands still at the instant at. What a node has set to go off later may go
 // off at any moment, or never: the explorer loads the node with that one timer due.
 const (
-	at    = core.Instant(1) << 42
-	later = at + core.Instant(1)<<50
+	at    = core.Time(1) << 42
+	later = at + core.Time(1)<<50
 )
 
 // words are the numbers that core.Node.AppendTimers writes, by place: the
@@ -94,8 +94,8 @@ var rests = [wordAdmitSince]rest{
 // settle brings what AppendTimers wrote into the form in which equal bytes mean
 // equal behaviour.
 func settle(timers []byte, nodes int) {
-	put := func(word int, v core.Instant) { binary.LittleEndian.PutUint64(timers[8*word:], uint64(v)) }
-	get := func(word int) core.Instant { return core.Instant(binary.LittleEndian.Uint64(timers[8*word:])) }
+	put := func(word int, v core.Time) { binary.LittleEndian.PutUint64(timers[8*word:], uint64(v)) }
+	get := func(word int) core.Time { return core.Time(binary.LittleEndian.Uint64(timers[8*word:])) }
 	put(wordJitter, 0)
 	put(wordNow, at)
 	for word := wordProbe; word < wordAdmitSince; word++ {
@@ -116,7 +116,7 @@ func settle(timers []byte, nodes int) {
 	}
 }
 
-func (r rest) of(t core.Instant) core.Instant {
+func (r rest) of(t core.Time) core.Time {
 	switch r {
 	case unset:
 		return core.Never

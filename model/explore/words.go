@@ -84,10 +84,10 @@ func (e *Explorer) entries(entries []core.Entry) string {
 // sayMessage says all that distinguishes a message from others.
 func (e *Explorer) sayMessage(msg core.Message) string {
 	switch m := msg.(type) {
-	case *core.Ask:
-		return fmt.Sprintf("Ask(%v from %d)", m.B, m.From)
-	case *core.AskYes:
-		return fmt.Sprintf("AskYes(%v)", m.B)
+	case *core.PreVote:
+		return fmt.Sprintf("PreVote(%v from %d)", m.B, m.From)
+	case *core.PreVoteGranted:
+		return fmt.Sprintf("PreVoteGranted(%v)", m.B)
 	case *core.Prepare:
 		return fmt.Sprintf("Prepare(%v from %d)", m.B, m.From)
 	case *core.Promise:
@@ -112,8 +112,8 @@ func (e *Explorer) sayMessage(msg core.Message) string {
 		return fmt.Sprintf("Report(applied %d)", m.Applied)
 	case *core.Release:
 		return fmt.Sprintf("Release(%v)", m.B)
-	case *core.StandNow:
-		return fmt.Sprintf("StandNow(%v commit %d)", m.B, m.Commit)
+	case *core.TimeoutNow:
+		return fmt.Sprintf("TimeoutNow(%v commit %d)", m.B, m.Commit)
 	default: // heartbeats, whose fields are many and plain
 		return fmt.Sprintf("%T%+v", m, m)
 	}

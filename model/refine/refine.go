@@ -26,7 +26,7 @@ var actions = [...]*spec.Action{
 
 // Step takes the step that an event tells of, at an instant of the node's clock. It
 // returns "" or what the spec has against it.
-func Step(s *spec.State, seat core.Seat, now core.Instant, e *core.Event) string {
+func Step(s *spec.State, seat core.Seat, now core.Time, e *core.Event) string {
 	if act := actions[e.Action]; act != nil {
 		a := args(seat, now, e)
 		if no := s.Step(act, &a); no != "" {
@@ -41,14 +41,14 @@ func Step(s *spec.State, seat core.Seat, now core.Instant, e *core.Event) string
 
 // Restart takes the step of a process that starts, with what it has found on its disk:
 // core.Node.Restarted. Damaged: the disk lost more than the protocol survives.
-func Restart(s *spec.State, seat core.Seat, damaged bool, now core.Instant, found []core.Event) string {
+func Restart(s *spec.State, seat core.Seat, damaged bool, now core.Time, found []core.Event) string {
 	e := &found[0]
 	a := args(seat, now, e)
 	a.Epoch = spec.Inst(e.Instance)
 	a.I, a.Pro, a.Damaged = spec.Inst(e.Commit), Ballot(e.Promised), damaged
 	for k := range found[1:] {
 		h := &found[1+k]
-		a.Restored = append(a.Restored, spec.Entry{B: Ballot(h.Ballot), V: value(h.Digest)})
+		a.Restored = append(a.Restored, spec.Entry{B: Ballot(h.Ballot), V: value(h.ValueHash)})
 	}
 	if no := s.Step(spec.Restart, &a); no != "" {
 		return fmt.Sprintf("n%d restarted with promised ballot %v, commit index %d and %d entries above it. Spec action Restart is not enabled: %s",
@@ -57,8 +57,8 @@ func Restart(s *spec.State, seat core.Seat, damaged bool, now core.Instant, foun
 	return same(s, seat, e)
 }
 
-func args(seat core.Seat, now core.Instant, e *core.Event) spec.Args {
-	a := spec.Args{N: int(seat), S: int(e.From), B: Ballot(e.Ballot), I: spec.Inst(e.Instance), V: value(e.Digest),
+func args(seat core.Seat, now core.Time, e *core.Event) spec.Args {
+	a := spec.Args{N: int(seat), S: int(e.From), B: Ballot(e.Ballot), I: spec.Inst(e.Instance), V: value(e.ValueHash),
 		Q: spec.Set(e.Quorum), R: e.Round, Pos: spec.Pos(e.Position), Now: int64(now), Period: int64(e.Period)}
 	if e.Action == core.ActSync {
 		a.Pos = spec.Pos(e.Durable)

@@ -56,7 +56,7 @@ func logVotes(log *slog.Logger, was, is *replica.Status) {
 // logMembers logs how the members differ from those before.
 func logMembers(log *slog.Logger, was, is *replica.Status) {
 	old, m := &was.Members, &is.Members
-	if len(old.Voters) == 0 || old.At == m.At && old.Epoch == m.Epoch {
+	if len(old.Voters) == 0 || old.Instance == m.Instance && old.Epoch == m.Epoch {
 		return
 	}
 	log = log.With("node", is.Name, "commit", is.Commit, "voters", len(m.Voters))

@@ -24,10 +24,10 @@ func describeMembers(cfg *Config, st *replica.Status, connected func(name string
 	if len(ms.Voters) == 0 {
 		return d
 	}
-	d.Cluster, d.Rule, d.At, d.Epoch = ms.Cluster.String(), st.Protocol.Rule.String(), uint64(ms.At), uint64(ms.Epoch)
+	d.Cluster, d.Rule, d.Instance, d.Epoch = ms.Cluster.String(), st.Protocol.Rule.String(), uint64(ms.Instance), uint64(ms.Epoch)
 	d.Voters, d.Needed, d.Changing = len(ms.Voters), len(ms.Voters)/2+1, ms.Joining != "" || ms.Change.From != 0
 	all := slices.Concat(ms.Voters, ms.Learners)
-	if in := ms.Change.In; in.Name != "" && !slices.ContainsFunc(all, func(m core.Member) bool { return m.Name == in.Name }) {
+	if in := ms.Change.Added; in.Name != "" && !slices.ContainsFunc(all, func(m core.Member) bool { return m.Name == in.Name }) {
 		all = append(all, in)
 	}
 	for i := range all {
@@ -57,8 +57,8 @@ func describeMember(cfg *Config, ms *core.Membership, m *core.Member) client.Mem
 	a := addressOfMember(cfg, m)
 	d := client.Member{Name: m.Name, Voter: ms.Voter(m.Name) != nil, Datacentre: m.Datacentre, Witness: m.Witness,
 		IPs: a.IPs, ClientPort: a.ClientPort, MessagingPort: a.MessagingPort, AdminPort: a.AdminPort, AdminIP: a.AdminIP}
-	d.Joining = m.Name == ms.Joining || m.Name == ms.Change.In.Name
-	d.Leaving = !d.Joining && (m.Name == ms.Replaces || m.Name == ms.Change.Out)
+	d.Joining = m.Name == ms.Joining || m.Name == ms.Change.Added.Name
+	d.Leaving = !d.Joining && (m.Name == ms.Replaces || m.Name == ms.Change.Removed)
 	if d.Voter {
 		d.ID, d.Disk = uint64(m.ID), m.Incarnation.String()
 	}
@@ -96,9 +96,9 @@ func withoutVote(st *replica.Status, m *client.Member, connected func(name strin
 func memberNote(st *replica.Status, m *client.Member, without string) string {
 	notes := []string{without}
 	switch ms := &st.Members; m.Name {
-	case ms.Change.In.Name:
+	case ms.Change.Added.Name:
 		notes = append(notes, fmt.Sprintf("votes from instance %d on", ms.Change.From))
-	case ms.Change.Out:
+	case ms.Change.Removed:
 		notes = append(notes, fmt.Sprintf("leaves at instance %d", ms.Change.From))
 	case ms.Joining:
 		notes = append(notes, "votes as soon as it is ready", st.Joining[m.Name])

@@ -38,7 +38,7 @@ func (s *Server) StatusPage(content bool) StatusPage {
 		return state, nil
 	})
 	state := shown.(StatusPage)
-	p.At, p.Chain, p.KeyCount, p.ContentDigest = state.At, state.Chain, state.KeyCount, state.ContentDigest
+	p.Instance, p.Chain, p.KeyCount, p.ContentDigest = state.Instance, state.Chain, state.KeyCount, state.ContentDigest
 	return p
 }
 
@@ -49,7 +49,7 @@ func (s *Server) readState(p *StatusPage, content bool) {
 		return
 	}
 	defer v.Release()
-	p.At, p.Chain = uint64(at), v.Chain().String()
+	p.Instance, p.Chain = uint64(at), v.Chain().String()
 	keys, err := v.KeyCount()
 	if err != nil {
 		return // Store.FailedReads tells of it
@@ -124,7 +124,7 @@ func (s *Server) peerTrouble(st *replica.ProtocolStatus) []string {
 }
 
 // lag is how many instances this node has not applied that it or anybody else knows chosen.
-func lag(st *replica.Status) core.Instance { return st.Heard - min(st.Applied, st.Heard) }
+func lag(st *replica.Status) core.Instance { return st.HeardCommit - min(st.Applied, st.HeardCommit) }
 
 // orEmpty is a list that JSON shows as one also if it is empty.
 func orEmpty[T any](list []T) []T {
@@ -143,16 +143,16 @@ func (p *StatusPage) protocol(st *replica.ProtocolStatus) {
 
 func logPage(st *replica.Status) LogPage {
 	l := &st.Log
-	return LogPage{Files: l.Segments, Compressed: l.Compressed, SizeBytes: l.Bytes, First: uint64(l.First), NeededFrom: uint64(st.Kept),
+	return LogPage{Files: l.Segments, Compressed: l.Compressed, SizeBytes: l.Bytes, First: uint64(l.First), NeededFrom: uint64(st.LogNeededFrom),
 		Reserve: l.Reserve, UpkeepError: st.UpkeepError, Damage: orEmpty(l.Damage), DurableBatches: l.DurableBatches}
 }
 
 func storePage(st *replica.Status, s *kvstore.Stats) StorePage {
-	return StorePage{Checkpoint: uint64(st.Checkpoint), OlderCheckpoint: uint64(st.Older), Writing: uint64(st.Frozen),
+	return StorePage{Checkpoint: uint64(st.Checkpoint), OlderCheckpoint: uint64(st.OlderCheckpoint), Writing: uint64(st.Immutable),
 		Keys: s.Keys, ContentDigest: s.Content.String(),
 		FileBytes: s.Tree.FileBytes, FreeBytes: s.Tree.FreePages * tree.PageSize, Height: s.Tree.Height,
 		CacheBytes: s.Cache.Bytes, CacheHits: s.Cache.Hits, CacheMisses: s.Cache.Misses,
-		MemoryEntries: s.ActiveEntries + s.FrozenEntries, MemoryBytes: s.ActiveBytes + s.FrozenBytes,
+		MemoryEntries: s.MutableEntries + s.ImmutableEntries, MemoryBytes: s.MutableBytes + s.ImmutableBytes,
 		Checkpoints: s.Checkpoints, PagesWritten: s.PagesWritten, FailedReads: s.FailedReads, Waits: st.Full, Upkeep: s.Tree.Upkeep}
 }
 

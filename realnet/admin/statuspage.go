@@ -74,8 +74,8 @@ type StatusPage struct {
 	Diverged        uint64 `json:"diverged"`
 	MembersPage
 
-	// The state machine, at instance At: equal on two nodes with equal At.
-	At            uint64 `json:"at"`
+	// The state machine, after Instance: equal on two nodes where that is equal.
+	Instance      uint64 `json:"at"`
 	KeyCount      uint64 `json:"key_count"`
 	ContentDigest string `json:"content_digest"`
 	Chain         string `json:"chain"`

@@ -11,8 +11,8 @@ import (
 
 // Few keys may have long values: a look at the status must not cost seconds.
 func TestStatusPage_ReadsOnlyASmallStoreForItsDigest(t *testing.T) {
-	require.True(t, cheapToScan(maxScan, &kvstore.Stats{ActiveBytes: maxScanBytes}))
+	require.True(t, cheapToScan(maxScan, &kvstore.Stats{MutableBytes: maxScanBytes}))
 	require.False(t, cheapToScan(maxScan+1, &kvstore.Stats{}))
-	require.False(t, cheapToScan(1, &kvstore.Stats{FrozenBytes: maxScanBytes, ActiveBytes: 1}))
+	require.False(t, cheapToScan(1, &kvstore.Stats{ImmutableBytes: maxScanBytes, MutableBytes: 1}))
 	require.False(t, cheapToScan(1, &kvstore.Stats{Tree: tree.Stats{Pages: 20_000, FreePages: 3_000}}))
 }

@@ -61,7 +61,7 @@ func whyNoVoter(st *replica.Status) string {
 	switch m := &st.Members; {
 	case st.Role == core.RoleBlank || m.Voter(st.Name) != nil:
 		return ""
-	case m.Joining == st.Name || m.Change.In.Name == st.Name:
+	case m.Joining == st.Name || m.Change.Added.Name == st.Name:
 		return "this node has been added: it catches up, and then votes by itself"
 	case m.Find(st.Name) != nil:
 		return "the cluster has this node as a learner. Next: arakoon member promote " + st.Name + ", or learner = true in its section"

@@ -12,7 +12,7 @@ import (
 
 // membership has these nodes as its voters, since an instance.
 func membership(at uint64, voters ...*fake) *Membership {
-	m := &Membership{Cluster: "5a0c91e7", At: at}
+	m := &Membership{Cluster: "5a0c91e7", Instance: at}
 	for _, f := range voters {
 		m.Members = append(m.Members, Member{Name: f.name, Voter: true, IPs: []string{"127.0.0.1"}, ClientPort: f.ln.Addr().(*net.TCPAddr).Port})
 	}
@@ -43,7 +43,7 @@ func (c *Client) awaitMembers(t *testing.T, at uint64) {
 	require.Eventually(t, func() bool {
 		c.directory.mu.Lock()
 		defer c.directory.mu.Unlock()
-		return c.directory.members != nil && c.directory.members.At == at
+		return c.directory.members != nil && c.directory.members.Instance == at
 	}, 20*time.Second, time.Millisecond)
 }
 

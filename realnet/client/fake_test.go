@@ -311,7 +311,7 @@ func (c *cluster) apply(u command.Update) command.Result {
 func (c *cluster) entries(first, last command.Bound) []command.Entry {
 	var l []command.Entry
 	for k, v := range c.data { // sorted below
-		if first.Above(k) && last.Below(k) {
+		if first.AdmitsAsLower(k) && last.AdmitsAsUpper(k) {
 			l = append(l, command.Entry{Key: k, Value: v})
 		}
 	}

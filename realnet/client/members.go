@@ -19,7 +19,7 @@ type Membership struct {
 	Cluster string `json:"cluster_incarnation"` // "": it belongs to no cluster yet
 	Rule    string `json:"quorum_rule"`
 
-	At       uint64   `json:"at"`       // instance of the last entry about members; 0: they are the founders
+	Instance uint64   `json:"at"`       // instance of the last entry about members; 0: they are the founders
 	Epoch    uint64   `json:"epoch"`    // first instance that these voters decide
 	Voters   int      `json:"voters"`   // how many there are
 	Needed   int      `json:"needed"`   // how many votes make a majority
@@ -70,7 +70,7 @@ func (m *Membership) Find(name string) *Member {
 
 // Before reports whether m is an earlier membership than o, which is of the same cluster.
 func (m *Membership) Before(o *Membership) bool {
-	return m.At < o.At || m.At == o.At && m.Epoch < o.Epoch
+	return m.Instance < o.Instance || m.Instance == o.Instance && m.Epoch < o.Epoch
 }
 
 // Addresses lists where the member takes clients, as host:port.

@@ -11,13 +11,13 @@ import (
 // Config is what a file says, as far as this server honours it. Paths are as in
 // the file: a relative one counts from the working directory.
 type Config struct {
-	File           string
-	ClusterID      string
-	Incarnation    string // of the only cluster that nodes may belong to; "": any, or a new one
-	LeasePeriod    time.Duration
-	TLogMaxEntries int    // 0: no such rule
-	TLogMaxSize    int64  // bytes; 0: the server's default
-	Nodes          []Node // the voters in the order of the file, then the learners
+	File               string
+	ClusterID          string
+	ClusterIncarnation string // of the only cluster that nodes may belong to; "": any, or a new one
+	LeasePeriod        time.Duration
+	TLogMaxEntries     int    // 0: no such rule
+	TLogMaxSize        int64  // bytes; 0: the server's default
+	Nodes              []Node // the voters in the order of the file, then the learners
 
 	Rule      core.Rule // how updates are counted
 	Master    string    // the only node that may lead; "": any
@@ -32,7 +32,7 @@ type Config struct {
 	CheckpointBytes   int64
 	CheckpointPeriod  time.Duration
 
-	Retention        int64 // bytes of log below the checkpoint; -1: the server's default
+	RetentionBytes   int64 // bytes of log below the checkpoint; -1: the server's default
 	RetentionEntries uint64
 }
 

@@ -23,7 +23,7 @@ func (l *loader) store(cfg *Config, global *Section) {
 	cfg.CheckpointEntries = int(l.int(global, "checkpoint_entries", 1, 1<<31-1))
 	cfg.CheckpointBytes = l.size(global, "checkpoint_bytes", minCheckpoint, maxCheckpoint, 0)
 	cfg.CheckpointPeriod = l.duration(global, "checkpoint_period", 10*time.Millisecond, 24*time.Hour)
-	cfg.Retention = l.size(global, "log_retention", 0, maxRetention, -1)
+	cfg.RetentionBytes = l.size(global, "log_retention", 0, maxRetention, -1)
 	cfg.RetentionEntries = uint64(l.int(global, "log_retention_entries", 0, 1<<62))
 }
 

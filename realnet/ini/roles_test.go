@@ -18,7 +18,7 @@ func TestStoreAndLogOptions(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, warnings)
 	require.Equal(t, []any{1000, int64(2 << 20), 1500 * time.Millisecond, int64(10_000_000), uint64(7)},
-		[]any{cfg.CheckpointEntries, cfg.CheckpointBytes, cfg.CheckpointPeriod, cfg.Retention, cfg.RetentionEntries})
+		[]any{cfg.CheckpointEntries, cfg.CheckpointBytes, cfg.CheckpointPeriod, cfg.RetentionBytes, cfg.RetentionEntries})
 	a, b := cfg.Node("a"), cfg.Node("b")
 	require.Equal(t, []any{int64(64 << 20), "/t", "/f", "/f", "/d/a", "a.db", false},
 		[]any{a.StoreCache, a.TLogDir, a.TLXDir, a.HeadDir, a.StoreDir(), a.StoreFile(), a.NoCompression})
@@ -28,7 +28,7 @@ func TestStoreAndLogOptions(t *testing.T) {
 	cfg, _, err = load(t, global+"log_compression = false\n"+node("a", 4000)+node("b", 4020))
 	require.NoError(t, err)
 	require.True(t, cfg.Node("a").NoCompression)
-	require.EqualValues(t, -1, cfg.Retention, "not given: the server's default")
+	require.EqualValues(t, -1, cfg.RetentionBytes, "not given: the server's default")
 }
 
 func TestWhoMayLead(t *testing.T) {

@@ -69,8 +69,8 @@ func (l *loader) global() (*Config, *Section) {
 	if cfg.ClusterID = l.string(global, "cluster_id"); cfg.ClusterID == "" {
 		l.fail(global.Line, ExitConfig, "config has no cluster_id", "add cluster_id = … to section [global]")
 	}
-	if cfg.Incarnation = l.string(global, "cluster_incarnation"); cfg.Incarnation != "" && !incarnation.MatchString(cfg.Incarnation) {
-		l.fail(l.line(global, "cluster_incarnation"), ExitConfig, fmt.Sprintf("cluster_incarnation = %s: it has 8 digits, 0 to 9 and a to f", cfg.Incarnation),
+	if cfg.ClusterIncarnation = l.string(global, "cluster_incarnation"); cfg.ClusterIncarnation != "" && !incarnation.MatchString(cfg.ClusterIncarnation) {
+		l.fail(l.line(global, "cluster_incarnation"), ExitConfig, fmt.Sprintf("cluster_incarnation = %s: it has 8 digits, 0 to 9 and a to f", cfg.ClusterIncarnation),
 			"copy the line that arakoon status prints, or remove this one until the cluster has been founded")
 	}
 	names := l.list(global, "cluster")

@@ -22,8 +22,8 @@ type asyncHandler struct {
 	dropped *atomic.Int64
 }
 
-// StartLines returns a logger that never blocks. end flushes its queue and stops it.
-func StartLines(to *slog.Logger) (log *slog.Logger, end func()) {
+// StartAsyncLog returns a logger that never blocks. end flushes its queue and stops it.
+func StartAsyncLog(to *slog.Logger) (log *slog.Logger, end func()) {
 	l := asyncHandler{to.Handler(), make(chan func(), maxQueuedLines), new(atomic.Int64)}
 	over, ended := make(chan struct{}), make(chan struct{})
 	go func() {

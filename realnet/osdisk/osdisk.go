@@ -19,7 +19,7 @@ import (
 // goroutines.
 type Disk struct {
 	root      string
-	space     atomic.Pointer[Room]
+	space     atomic.Pointer[Space]
 	openFiles openFiles
 }
 
@@ -223,22 +223,22 @@ func (d *Disk) Free() (uint64, error) {
 	if st.Files > 0 && st.Ffree < minFreeInodes {
 		free = 0
 	}
-	d.space.Store(&Room{Free: free, Size: (st.Blocks - st.Bfree + st.Bavail) * block, Lost: d.openFiles.firstMissing()})
-	return d.Room().Free, nil
+	d.space.Store(&Space{Free: free, Size: (st.Blocks - st.Bfree + st.Bavail) * block, MissingFile: d.openFiles.firstMissing()})
+	return d.Space().Free, nil
 }
 
-// Room is what a file system has for ordinary users, in bytes.
-type Room struct {
-	Free, Size uint64
-	Lost       string // an open file that somebody else has removed or moved; "": none
+// Space is what a file system has for ordinary users, in bytes.
+type Space struct {
+	Free, Size  uint64
+	MissingFile string // an open file that somebody else has removed or moved; "": none
 }
 
-// Room is what the last call of Free saw; zero: there was none. It never waits.
-func (d *Disk) Room() Room {
+// Space is what the last call of Free saw; zero: there was none. It never waits.
+func (d *Disk) Space() Space {
 	if r := d.space.Load(); r != nil {
 		return *r
 	}
-	return Room{}
+	return Space{}
 }
 
 // file is an open file.

@@ -96,7 +96,7 @@ func TestLostFiles(t *testing.T) {
 	lost := func() string {
 		_, err := d.Free()
 		require.NoError(t, err)
-		return d.Room().Lost
+		return d.Space().MissingFile
 	}
 	for _, name := range []string{"a", "b", "c"} {
 		f, err := d.Create(name)

@@ -28,7 +28,7 @@ func record(i int, value []byte) core.Record {
 func TestReadsBesideSyncs(t *testing.T) {
 	d := open(t)
 	o := logOptions()
-	o.MaxEntries = 40
+	o.TLogMaxEntries = 40
 	o.Preallocate = 64 << 10
 	o.CacheBytes = 1 // nearly everything is read from disk
 	l, _, err := tlog.Open(d, o)

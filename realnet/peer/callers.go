@@ -11,7 +11,7 @@ import (
 func (p *Peer) addCaller(in *incoming) handshake.Refusal {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	refusal := p.routes.Judge(&in.caller)
+	refusal := p.routes.Admit(&in.caller)
 	if refusal != handshake.Accepted {
 		p.duplicate = duplicate{p.routes.Link().Dialled + " and " + in.conn.RemoteAddr().String(), time.Now()}
 		return refusal
@@ -40,7 +40,7 @@ func (p *Peer) removeCaller(in *incoming) {
 // them why. The caller holds mu.
 func (p *Peer) dismissCallers() {
 	for in := range p.callers { // any order
-		if p.routes.Judge(&in.caller) != handshake.Accepted {
+		if p.routes.Admit(&in.caller) != handshake.Accepted {
 			_ = in.conn.Close()
 		}
 	}

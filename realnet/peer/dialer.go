@@ -23,13 +23,13 @@ type link struct {
 // start dials the peer until it leaves the table. Each source of addresses has its own goroutine, so
 // that a dead address doesn't delay a live one.
 func (p *Peer) start() {
-	for source := range route.Sources {
+	for source := range route.NumOrigins {
 		p.t.wg.Go(func() { p.dialLoop(source) })
 	}
 }
 
 // dialLoop dials the addresses of a source in turn, whenever they may give a better link.
-func (p *Peer) dialLoop(source route.Source) {
+func (p *Peer) dialLoop(source route.Origin) {
 	wait := reconnectFirst
 	for attempt := 0; p.ctx.Err() == nil; {
 		addrs := p.candidates(source)
@@ -47,7 +47,7 @@ func (p *Peer) dialLoop(source route.Source) {
 
 // candidates lists what is worth dialling. A node that isn't expected, such as a removed one, is
 // dialled only while it calls or while there is something to tell it.
-func (p *Peer) candidates(source route.Source) []string {
+func (p *Peer) candidates(source route.Origin) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.expected.Load() && len(p.callers) == 0 && time.Since(p.unsentAt) > reconnectCap {
@@ -57,7 +57,7 @@ func (p *Peer) candidates(source route.Source) []string {
 }
 
 // tryAddress dials an address, and keeps the connection if there is no better one.
-func (p *Peer) tryAddress(source route.Source, addr string) {
+func (p *Peer) tryAddress(source route.Origin, addr string) {
 	l, err := p.dial(addr)
 	switch {
 	case err != nil:
@@ -95,7 +95,7 @@ func (p *Peer) dialFailed(addr string, err error) (linked bool) {
 }
 
 // adoptLink makes l the link if it is better than the present one, which then ends.
-func (p *Peer) adoptLink(l *link, source route.Source) bool {
+func (p *Peer) adoptLink(l *link, source route.Origin) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.routes.Offer(&l.Link, source, time.Now()) {
@@ -110,7 +110,7 @@ func (p *Peer) adoptLink(l *link, source route.Source) bool {
 }
 
 // runLink serves a link until it ends.
-func (p *Peer) runLink(l *link, source route.Source) {
+func (p *Peer) runLink(l *link, source route.Origin) {
 	p.writerMu.Lock() // until the writer of the link before has ended
 	defer p.writerMu.Unlock()
 	if p.failureLogged.Swap(false) || p.loggedSource != source {
@@ -147,7 +147,7 @@ func (p *Peer) logFailure(c guard.Cause, err error) {
 
 // backOff waits about d, or until dialNow. A stranger can trigger dialNow, so a minimum wait always
 // applies.
-func (p *Peer) backOff(source route.Source, d time.Duration) {
+func (p *Peer) backOff(source route.Origin, d time.Duration) {
 	if !p.t.sleep(reconnectFirst / 2) {
 		return
 	}

@@ -68,7 +68,7 @@ func (t *Transport) readUnproven(in *incoming, fr *frame.Reader) error {
 			return net.ErrClosed
 		}
 		if size > unprovenFrame {
-			err = fr.PassOver(unprovenPiece, func() bool { return t.waitTurn(in) })
+			err = fr.Discard(unprovenPiece, func() bool { return t.waitTurn(in) })
 		} else {
 			err = t.deliverFirst(in, fr)
 		}

@@ -64,7 +64,7 @@ func TestIncoming_UnprovenConnectionsAreThrottled(t *testing.T) {
 	conn := connectAs(t, e)
 	flood := make([]core.Envelope, 500)
 	for i := range flood {
-		flood[i] = core.Envelope{From: 1, To: 0, Msg: &core.Probe{Life: 1}}
+		flood[i] = core.Envelope{From: 1, To: 0, Msg: &core.Probe{ProcessID: 1}}
 	}
 	for range unprovenAtOnce {
 		say(t, conn, flood...)
@@ -86,7 +86,7 @@ func TestIncoming_StrangersTakeTurns(t *testing.T) {
 	e := oneEndpoint(t)
 	e.unprovenTurns <- struct{}{} // another one's
 	stranger, peer := connectAs(t, e), connectAs(t, e)
-	say(t, stranger, core.Envelope{From: 1, To: 0, Msg: &core.Probe{Life: 1}})
+	say(t, stranger, core.Envelope{From: 1, To: 0, Msg: &core.Probe{ProcessID: 1}})
 	say(t, peer, chosen(1, 0, 1))
 	nettest.Eventually(t, "delivery of the peer's message", func() bool { return len(e.received()) == 1 })
 	time.Sleep(20 * time.Millisecond) // none can come: not too short on a busy machine

@@ -34,7 +34,7 @@ type Peer struct {
 	failureLogged atomic.Bool            // a failure was logged, so the next connection is logged too
 
 	writerMu     sync.Mutex   // held by the writer
-	loggedSource route.Source // of the last link's address; guarded by serving
+	loggedSource route.Origin // of the last link's address; guarded by serving
 
 	mu        sync.Mutex
 	routes    *route.Table
@@ -46,8 +46,8 @@ type Peer struct {
 	unsentAt  time.Time // when a message last found no connection
 	sendQueue
 
-	wake  chan struct{}                // capacity 1: frames are there, or the connection broke
-	kicks [route.Sources]chan struct{} // capacity 1: dial now
+	wake  chan struct{}                   // capacity 1: frames are there, or the connection broke
+	kicks [route.NumOrigins]chan struct{} // capacity 1: dial now
 }
 
 // sendQueue is the outgoing connection with the frames that wait for it. Peer.mu guards it.
@@ -67,7 +67,7 @@ type sendQueue struct {
 const keepPeerBuffer = 1 << 20 // bytes of a written buffer worth keeping
 
 func newPeer(t *Transport, name string, seat core.Seat) *Peer {
-	p := &Peer{t: t, name: name, seat: seat, sendQueue: sendQueue{frameStart: -1}, loggedSource: route.Sources,
+	p := &Peer{t: t, name: name, seat: seat, sendQueue: sendQueue{frameStart: -1}, loggedSource: route.NumOrigins,
 		warnings: guard.NewWarnings(t.log.With("peer", name)), duplicateCause: guard.Cause("two processes say that they are " + name),
 		routes: route.New(time.Now(), t.cfg.LeasePeriod), callers: map[*incoming]struct{}{}, wake: make(chan struct{}, 1)}
 	p.ctx, p.cancel = context.WithCancel(t.ctx)
@@ -120,7 +120,7 @@ func (p *Peer) enqueue(e *core.Envelope) {
 		p.t.stats.dropped.Add(1)
 		p.warnings.Warn("message to a peer is longer than a frame", "bytes", size)
 	}
-	if size > frame.Soft {
+	if size > frame.SoftLimit {
 		p.endFrame()
 	}
 }

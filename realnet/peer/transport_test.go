@@ -47,7 +47,7 @@ func (e *endpoint) deliver(_ string, envs []core.Envelope, _ int) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, env := range envs {
-		if p, ok := env.Msg.(*core.Probe); !ok || p.Life != 0 { // else it only begins a connection
+		if p, ok := env.Msg.(*core.Probe); !ok || p.ProcessID != 0 { // else it only begins a connection
 			e.got = append(e.got, env)
 		}
 	}
@@ -135,7 +135,7 @@ func TestTransport_LargeMessagesAndManyFrames(t *testing.T) {
 	es := endpoints(t, 2, nil)
 	nettest.Eventually(t, "connection", func() bool { return es[0].Peer("n1").Connected() })
 	var want []int
-	for i, size := range []int{frame.Soft + 1, 10, 30 << 20, 64 << 10, 0} {
+	for i, size := range []int{frame.SoftLimit + 1, 10, 30 << 20, 64 << 10, 0} {
 		v := make(core.Value, size)
 		es[0].Send([]core.Envelope{{From: 0, To: 1, ToInc: ownIncarnation, Msg: &core.Accept{From: core.Instance(i), Values: []core.Value{v}}}})
 		want = append(want, size)

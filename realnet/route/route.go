@@ -21,20 +21,20 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/handshake"
 )
 
-// Source says where an address comes from. Of two addresses of one disk, the lower value wins.
-type Source int
+// Origin says where an address comes from. Of two addresses of one disk, the lower value wins.
+type Origin int
 
 // The sources of addresses.
 const (
-	File    Source = iota // this node's configuration; first, for it may name a proxy or a tunnel
-	Log                   // the membership
-	Proven                // announced by a process that knows this node's incarnation
-	Claimed               // announced without proof, as a node with a new disk must
-	Sources               // how many there are
+	File       Origin = iota // this node's configuration; first, for it may name a proxy or a tunnel
+	Log                      // the membership
+	Proven                   // announced by a process that knows this node's incarnation
+	Claimed                  // announced without proof, as a node with a new disk must
+	NumOrigins               // how many there are
 )
 
 // String names the origin for log lines.
-func (s Source) String() string { return [...]string{"file", "log", "announcement", "announcement"}[s] }
+func (s Origin) String() string { return [...]string{"file", "log", "announcement", "announcement"}[s] }
 
 // Known is what the file and the log say of a peer. Addresses are host:port.
 type Known struct {
@@ -86,7 +86,7 @@ func (t *Table) Learn(k Known) {
 func (t *Table) Link() *Link { return t.link }
 
 // Candidates lists the addresses of a source that are worth dialling now.
-func (t *Table) Candidates(s Source, now time.Time) []string {
+func (t *Table) Candidates(s Origin, now time.Time) []string {
 	if !t.mayImprove(s, now) {
 		return nil
 	}
@@ -96,7 +96,7 @@ func (t *Table) Candidates(s Source, now time.Time) []string {
 }
 
 // mayImprove reports whether addresses of origin s may give a better link than the present one.
-func (t *Table) mayImprove(s Source, now time.Time) bool {
+func (t *Table) mayImprove(s Origin, now time.Time) bool {
 	switch {
 	case t.link != nil && t.mayBeVoter(t.link.Disk):
 		return s < t.originOf(t.link.Dialled)
@@ -119,7 +119,7 @@ func (t *Table) hasInboundVoter() bool {
 	return slices.ContainsFunc(t.callers, func(c *Caller) bool { return c.Proven && t.mayBeVoter(c.Disk) })
 }
 
-func (t *Table) addresses(s Source) (all []string) {
+func (t *Table) addresses(s Origin) (all []string) {
 	if s <= Log {
 		return slices.Clone([][]string{t.known.File, t.known.Log}[s])
 	}
@@ -132,7 +132,7 @@ func (t *Table) addresses(s Source) (all []string) {
 }
 
 // originOf returns the best origin of an address; Proven for any announced one.
-func (t *Table) originOf(addr string) Source {
+func (t *Table) originOf(addr string) Origin {
 	switch {
 	case slices.Contains(t.known.File, addr):
 		return File
@@ -169,7 +169,7 @@ func (t *Table) Miss(addr string) {
 
 // Offer makes l the link if it is better than the present one, and reports whether it did. The voter
 // may have come back while l was dialled, so the source is asked about again.
-func (t *Table) Offer(l *Link, s Source, now time.Time) bool {
+func (t *Table) Offer(l *Link, s Origin, now time.Time) bool {
 	if !t.mayBeVoter(l.Disk) {
 		t.Miss(l.Dialled)
 		if t.hasInboundVoter() || !t.missedAt(t.known.File, t.known.Log) {
@@ -214,10 +214,10 @@ func (t *Table) Lose(l *Link, now time.Time) bool {
 	return true
 }
 
-// Judge decides whether an inbound connection is accepted. A second process under the peer's name
+// Admit decides whether an inbound connection is accepted. A second process under the peer's name
 // is refused: answers would go to the first one, and the master would mistake the second one's
 // address, or its empty disk, for the voter's.
-func (t *Table) Judge(c *Caller) handshake.Refusal {
+func (t *Table) Admit(c *Caller) handshake.Refusal {
 	switch l := t.link; {
 	case l == nil || l.Identity == c.Identity || l.Disk.IsZero() || c.Disk.IsZero():
 		return handshake.Accepted

@@ -65,7 +65,7 @@ func TestAProvenAnnouncementCountsOnceTheKnownAddressesHaveFailed(t *testing.T) 
 func TestTheLinkMovesToWhatIsBetterAndNeverBack(t *testing.T) {
 	require.False(t, table().Offer(&Link{fresh, "file"}, File, later), "the voter may be at the log's address")
 	r := table("log")
-	sources := map[string]Source{"file": File, "log": Log, "moved": Proven, "claimed": Claimed}
+	sources := map[string]Origin{"file": File, "log": Log, "moved": Proven, "claimed": Claimed}
 	links := []*Link{{retired, "file"}, {disk(4), "claimed"}, {disk(5), "file"}, {fresh, "log"}, {voter, "moved"}, {voter, "log"}, {voter, "file"}}
 	for i, l := range links {
 		require.True(t, r.Offer(l, sources[l.Dialled], later), "link %d", i)
@@ -74,7 +74,7 @@ func TestTheLinkMovesToWhatIsBetterAndNeverBack(t *testing.T) {
 			require.False(t, r.Lose(worse, later))
 		}
 	}
-	for s := range Sources {
+	for s := range NumOrigins {
 		require.Empty(t, r.Candidates(s, later))
 	}
 }
@@ -91,6 +91,6 @@ func TestASecondProcessIsRefusedUnlessItIsTheBetterOne(t *testing.T) {
 	} {
 		r := table("log")
 		require.True(t, r.Offer(&Link{c.linked, "file"}, File, later))
-		require.Equal(t, c.want, r.Judge(&Caller{Identity: c.calls}), "case %d", i)
+		require.Equal(t, c.want, r.Admit(&Caller{Identity: c.calls}), "case %d", i)
 	}
 }

@@ -18,7 +18,7 @@ type Backend interface {
 	// Reads returns the published view and its lease, for reads that bypass the loop.
 	Reads() *replica.ReadView
 	// Clock reads the clock by which leases end.
-	Clock() core.Instant
+	Clock() core.Time
 	// Status returns the newest published status, which may be some milliseconds old.
 	Status() replica.Status
 
@@ -44,5 +44,5 @@ var ErrStopped = errors.New("the server has stopped")
 // AwaitsReelection reports whether a master is being re-elected after a change of voters. Its clients
 // wait meanwhile, and are not sent elsewhere.
 func AwaitsReelection(st *replica.Status) bool {
-	return st.Takes && !st.Serving && st.Members.Epoch != 0 && st.Commit <= st.Members.Epoch
+	return st.AcceptsRequests && !st.Serving && st.Members.Epoch != 0 && st.Commit <= st.Members.Epoch
 }

@@ -135,7 +135,7 @@ func (s *session) enterLarge(request []byte) bool {
 
 // maxCost returns what a request costs at most, before it is decoded: a megabyte may be tens of
 // thousands of steps, and several such sequences under way together hold up everybody else.
-func maxCost(request []byte) int { return len(request) + stepCost*wire.MostSteps(request) }
+func maxCost(request []byte) int { return len(request) + stepCost*wire.MaxSteps(request) }
 
 // leaveLarge releases the estimated cost of a large update: it was submitted or refused, or the
 // session is about to wait for its client.

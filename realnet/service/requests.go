@@ -155,7 +155,7 @@ func (v *Service) checkMaster() (name string, ok bool) {
 	}
 	st := v.backend.Status()
 	switch {
-	case st.Role == core.RoleMaster || st.Takes || st.Master == v.cfg.Name || v.serving():
+	case st.Role == core.RoleMaster || st.AcceptsRequests || st.Master == v.cfg.Name || v.serving():
 		return "", true
 	case st.Master == "":
 		return wire.MsgNone, false

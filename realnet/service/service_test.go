@@ -79,7 +79,7 @@ func (d *fakeBackend) refuseWith(err error) {
 	d.refuse = err
 }
 
-func (d *fakeBackend) Clock() core.Instant {
+func (d *fakeBackend) Clock() core.Time {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.serves = append(d.serves, d.done)

@@ -57,8 +57,8 @@ func IsUpdate(frame []byte) bool {
 	}
 }
 
-// MostSteps returns how many steps a command may have, by its length, before it is decoded.
-func MostSteps(frame []byte) int {
+// MaxSteps returns how many steps a command may have, by its length, before it is decoded.
+func MaxSteps(frame []byte) int {
 	const shortest = 4 // bytes of a step: its tag
 	switch c := (requestReader{b: frame}); Op(uint32(c.int32())) {
 	case OpSequence, OpSyncedSequence:

@@ -187,9 +187,9 @@ func (b *LossBudget) configurations() []*oracle.Configuration {
 // changeOf is the change by which one node gets a vote for its present disk, and another one leaves.
 func (w *World) changeOf(in, out string) core.Change {
 	if in == "" {
-		return core.Change{Out: out}
+		return core.Change{Removed: out}
 	}
-	return core.Change{Out: out, In: core.Member{Name: in, Incarnation: w.Named(in).Ledger.Incarnation}}
+	return core.Change{Removed: out, Added: core.Member{Name: in, Incarnation: w.Named(in).Ledger.Incarnation}}
 }
 
 // Named returns the node of that name.

@@ -12,7 +12,7 @@ import (
 // wants to be.
 
 // finishes has a process that is not to be woken yet look again.
-func (n *Node) finishes(now core.Instant, out *replica.Output) {
+func (n *Node) finishes(now core.Time, out *replica.Output) {
 	if out.Wake <= now || len(n.Inbox) > 0 || !n.Up {
 		return
 	}

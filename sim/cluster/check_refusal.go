@@ -54,7 +54,7 @@ func (n *Node) owesNothing() bool {
 
 // KeepsWaiting looks, between two turns, for clients that would do better elsewhere: the
 // process doesn't lead, nor did it until lately, so that it might lift its ballot for them.
-func (n *Node) KeepsWaiting(now core.Instant) *oracle.Violation {
+func (n *Node) KeepsWaiting(now core.Time) *oracle.Violation {
 	lately := n.W.Now-n.LedUntil <= int64(n.Period())*n.W.slowest()/choice.Million
 	if n.Led || lately || len(n.Waiting) == 0 || len(n.Inbox)+len(n.Aside)+len(n.called) > 0 {
 		return nil

@@ -21,7 +21,7 @@ import (
 type fed struct {
 	Asked core.Instance // what it was asked for last
 	heard int64         // when; 0: never
-	read  core.Instant  // the node's clock then, which stands still while it is suspended
+	read  core.Time     // the node's clock then, which stands still while it is suspended
 	late  bool          // the process was stopped then, and takes it in when it goes on
 	gave  int64         // when it answered that with entries; 0: it has not
 	least core.Instance // that it was asked for since it was last left in peace for as long as that counts

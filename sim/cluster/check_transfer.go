@@ -16,7 +16,7 @@ import (
 // soon where nobody answers, and leaves a peer that has none it can read.
 
 // deliver hands a message to the process.
-func (n *Node) deliver(now core.Instant, env core.Envelope) {
+func (n *Node) deliver(now core.Time, env core.Envelope) {
 	if _, news := env.Msg.(*core.ReportReply); news || env.Epoch > n.W.Truth.Commits.Of(n.Seat)+1 {
 		n.Source.Vain = n.Source.Vain && env.From != n.Source.From // a node that tells of more may be asked out of turn
 	}
@@ -50,7 +50,7 @@ func (n *Node) deliver(now core.Instant, env core.Envelope) {
 
 // reminded judges what a node is told that its disk has acknowledged. It must believe its voters, and nodes
 // of a later configuration; what it did under an earlier member id is over.
-func (n *Node) reminded(now core.Instant, env *core.Envelope, m *core.Identity) *oracle.Violation {
+func (n *Node) reminded(now core.Time, env *core.Envelope, m *core.Identity) *oracle.Violation {
 	if m.Acked == (core.Acknowledged{}) || env.ToInc != n.Ledger.Incarnation {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (n *Node) reminded(now core.Instant, env *core.Envelope, m *core.Identity) 
 }
 
 // Asks judges the questions for snapshots that leave with a turn.
-func (n *Node) Asks(now core.Instant, out *replica.Output) *oracle.Violation {
+func (n *Node) Asks(now core.Time, out *replica.Output) *oracle.Violation {
 	found := n.Fetches(now, out)
 	takes := slices.ContainsFunc(out.Jobs, func(j *replica.Job) bool { return j.Kind == replica.JobImport })
 	if takes {
@@ -102,7 +102,7 @@ func (n *Node) Asks(now core.Instant, out *replica.Output) *oracle.Violation {
 
 // silentFor judges that a process asks its source again for a piece. Once that has been silent for three lease
 // periods another peer has its turn, or for six if all have fallen silent before.
-func (n *Node) silentFor(now core.Instant) *oracle.Violation {
+func (n *Node) silentFor(now core.Time) *oracle.Violation {
 	a := &n.Awaits
 	if a.First == 0 {
 		a.First, a.Began = now, n.W.Now
@@ -120,7 +120,7 @@ func (n *Node) silentFor(now core.Instant) *oracle.Violation {
 // nothing isn't asked next. It may be out of reach for good, and the others have their turn.
 
 // Fetches judges whom a process asks for entries in a turn.
-func (n *Node) Fetches(now core.Instant, out *replica.Output) (found *oracle.Violation) {
+func (n *Node) Fetches(now core.Time, out *replica.Output) (found *oracle.Violation) {
 	if !n.Source.Vain || n.Ledger.Genesis == nil {
 		return nil
 	}

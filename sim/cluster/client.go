@@ -288,7 +288,7 @@ func (n *Node) read(r *Request) {
 	n.Reads++
 	rep, life := n.Replica, n.Life
 	var taken oracle.Offer
-	view, at, ok := rep.Reads().Serve(func() core.Instant {
+	view, at, ok := rep.Reads().Serve(func() core.Time {
 		taken = n.offers()
 		n.stopWithinRead()
 		return n.readClock()
@@ -319,7 +319,7 @@ func (n *Node) read(r *Request) {
 }
 
 // readClock reads the clock for one read of a run of pipelined ones.
-func (n *Node) readClock() core.Instant {
+func (n *Node) readClock() core.Time {
 	return n.Clk.At(n.W.Now)
 }
 

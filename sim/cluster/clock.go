@@ -10,23 +10,23 @@ import (
 // Clock is one node's monotonic clock: pieces of constant rate over true time.
 // It errs by ppm parts in a million and is never set.
 type Clock struct {
-	Base  core.Instant // reading at since
-	Since int64        // true time, ns
+	Base  core.Time // reading at since
+	Since int64     // true time, ns
 	Ppm   int64
 }
 
 // At reads the clock at true time t, which is not before the last piece began.
-func (c *Clock) At(t int64) core.Instant {
+func (c *Clock) At(t int64) core.Time {
 	d := t - c.Since
 	if d < 0 {
 		panic("sim: clock read in the past")
 	}
-	return c.Base + core.Instant(d+choice.MulDiv(d, c.Ppm, choice.Million))
+	return c.Base + core.Time(d+choice.MulDiv(d, c.Ppm, choice.Million))
 }
 
 // When returns the first true time at which the clock shows i or later, if its
 // rate stays as it is.
-func (c *Clock) When(i core.Instant) int64 {
+func (c *Clock) When(i core.Time) int64 {
 	if i <= c.Base {
 		return c.Since
 	}

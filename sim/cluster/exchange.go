@@ -65,7 +65,7 @@ func (n *Node) editFile(c *core.Config) {
 		c.Seats[seat].Learner = c.Seats[seat].Learner && !n.listed.Has(core.Seat(seat))
 	}
 	if g := n.W.Truth.Ghost; g.Newest().Seats != n.W.Opts.Voters() { // all founders may be blank by now
-		c.Existing = g.Genesis.Cluster.String()
+		c.ClusterIncarnation = g.Genesis.Cluster.String()
 	}
 }
 

@@ -30,7 +30,7 @@ func (l *Liveness) stopAll() {
 	l.again()
 }
 
-func stop(r *replica.Replica, now core.Instant, tag any) { r.Stop(now, tag) }
+func stop(r *replica.Replica, now core.Time, tag any) { r.Stop(now, tag) }
 
 // WatchStop ends the run when all have stopped.
 func (l *Liveness) WatchStop() {

@@ -79,8 +79,8 @@ func (l *Liveness) watchLeftOut() {
 	for _, n := range l.W.Nodes {
 		if n.LeftOut && n.leads() {
 			s := n.Replica.Status(n.Clk.At(l.W.Now))
-			l.Misled = l.Misled || Misleads(n.lossy(), s.Patience, n.Period())
-			l.stays = max(l.stays, s.Stays)
+			l.Misled = l.Misled || Misleads(n.lossy(), s.StallTimeout, n.Period())
+			l.stays = max(l.stays, s.LagBackoff)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func (n *Node) openStore(d disk.Disk) (*machine, error) {
 		n.cache = tree.NewCache(int64(n.W.Opts.Pages))
 	}
 	opts := StoreOptions(&n.W.Opts, d, n.cache)
-	opts.TablesPerPoint = 1 + uint64(n.Seat)%3 // some nodes have little memory
+	opts.MemtablesPerPoint = 1 + uint64(n.Seat)%3 // some nodes have little memory
 	s, err := kvstore.Open(opts)
 	if err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func (n *Node) openStore(d disk.Disk) (*machine, error) {
 // StoreOptions returns the options of a node's store that reads through a cache.
 func StoreOptions(o *config.Options, d disk.Disk, cache *tree.Cache) kvstore.Options {
 	return kvstore.Options{Disk: d, Path: StorePath, Cache: cache,
-		FreezeEntries: uint64(o.FreezeEntries), FreezeBytes: uint64(o.FreezeBytes), VacuumPages: o.Vacuum, SlicePages: o.Slice,
+		CheckpointEntries: uint64(o.FreezeEntries), CheckpointBytes: uint64(o.FreezeBytes), VacuumPages: o.Vacuum, SlicePages: o.Slice,
 		Functions: config.Functions()}
 }
 
@@ -57,9 +57,9 @@ func (m *machine) Apply(i core.Instance, v core.Value, wanted bool) ([]any, erro
 	return results, nil
 }
 
-// Marks implements core.StateMachine.
-func (m *machine) Marks() []core.Mark {
-	marks := m.Store.Marks()
+// Digests implements core.StateMachine.
+func (m *machine) Digests() []core.Digest {
+	marks := m.Store.Digests()
 	for _, mark := range marks {
 		m.n.W.Checks.Marked(m.n, mark)
 	}

@@ -90,7 +90,7 @@ func (w *World) repeat(o *MemberOrder) {
 	for k := range w.Nodes {
 		if n := w.Nodes[(k+o.tries)%len(w.Nodes)]; n.Led && !o.waiting && w.Live.calm.since == 0 {
 			o.waiting = true
-			ask := func(r *replica.Replica, now core.Instant, tag any) { r.ChangeMembers(now, o.Order, tag) }
+			ask := func(r *replica.Replica, now core.Time, tag any) { r.ChangeMembers(now, o.Order, tag) }
 			w.Give(n, ask, func(r *Request) { w.ordered(o, r) })
 		}
 	}
@@ -160,7 +160,7 @@ func MidChangeWords(*config.Options, choice.Identity) []string {
 }
 
 // traced takes in an action of the node's process.
-func (n *Node) traced(_ core.Instant, e core.Event) {
+func (n *Node) traced(_ core.Time, e core.Event) {
 	n.W.Checks.Traced(n, &e)
 	if g := n.W.Truth.Ghost; g.Changing() && (e.Action == core.ActSwitch || e.Action == core.ActSetting) && e.Commit+1 >= g.Newest().At {
 		n.takesPart()

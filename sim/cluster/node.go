@@ -66,7 +66,7 @@ type Node struct {
 	owed      int           // results of jobs that are on their way
 	pipes     []*Pipe       // that have reached this process
 	called    []*Request    // updates that came on them, for the next turn
-	ClockFn   func() core.Instant
+	ClockFn   func() core.Time
 }
 
 // inputKind says what waits in an inbox.
@@ -93,7 +93,7 @@ type Input struct {
 // NewNode makes a machine that has never run.
 func NewNode(w *World, seat core.Seat) *Node {
 	n := &Node{W: w, Seat: seat, Disk: w.newDisk(), Process: simnet.Process{Speaks: core.Version}, Ledger: oracle.NewLedger(seat), looked: looked{LookAt: RecoveryEvery}, running: new(RunningJob)}
-	n.ClockFn = func() core.Instant { return n.Clk.At(w.Now) }
+	n.ClockFn = func() core.Time { return n.Clk.At(w.Now) }
 	return n
 }
 
@@ -133,7 +133,7 @@ func (n *Node) Start() {
 	}
 	n.Life, n.Tended, n.unfrozen = n.Life+1, 0, 0
 	// A clock means nothing to another process: let it start anywhere.
-	n.Clk = Clock{Base: core.Instant(choice.StreamKey(w.Seed, "clock") * uint64(n.Life+7*uint32(n.Seat)) >> 20), Since: w.Now, Ppm: n.Clk.Ppm}
+	n.Clk = Clock{Base: core.Time(choice.StreamKey(w.Seed, "clock") * uint64(n.Life+7*uint32(n.Seat)) >> 20), Since: w.Now, Ppm: n.Clk.Ppm}
 	n.Disk.FailAfter(-1)
 	ops := n.openCrash()
 	if ops > 0 {
@@ -330,7 +330,7 @@ func (n *Node) turn() {
 }
 
 // emit does what a flush says, as a host does; false if the process ends.
-func (n *Node) emit(now core.Instant, out *replica.Output) bool {
+func (n *Node) emit(now core.Time, out *replica.Output) bool {
 	w := n.W
 	if out.Fatal != nil {
 		w.Report(rules.Ending(n.Seat, out.Jobs))
@@ -400,7 +400,7 @@ func (n *Node) take(in *Input) {
 
 // setTimer schedules the next flush. A wake that is due already comes a
 // microsecond later: time passes between two turns of any process.
-func (n *Node) setTimer(wake core.Instant) {
+func (n *Node) setTimer(wake core.Time) {
 	if wake == core.Never {
 		n.timer++
 		n.timerAt = Never

@@ -18,7 +18,7 @@ type Observer interface {
 	Sent(env *core.Envelope)                                        // a message leaves
 	Applied(n *Node, i core.Instance, v core.Value, chain [32]byte) // a state machine has executed an instance
 	Counted(n *Node, i core.Instance, dirty bool)                   // and this is where it is on its way to a freeze point
-	Marked(n *Node, m core.Mark)                                    // a store tells its digest
+	Marked(n *Node, m core.Digest)                                  // a store tells its digest
 	Answered(n *Node, i core.Instance)                              // a client hears of a success that rests on an instance
 	Acknowledged(n *Node, i core.Instance)                          // or of its update, done at it
 	LeaseRead(n *Node, i core.Instance)                             // a read under a lease shows the state after an instance

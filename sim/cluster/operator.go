@@ -13,7 +13,7 @@ import (
 // anything, and those that end by themselves must be answered.
 
 // Order is what an operator tells a node.
-type Order func(r *replica.Replica, now core.Instant, tag any)
+type Order func(r *replica.Replica, now core.Time, tag any)
 
 // The orders of the slots.
 const (
@@ -36,24 +36,24 @@ func (w *World) Give(n *Node, what Order, answered func(*Request)) *Request {
 
 // HandOver orders a master to let a node lead, or any if to is empty.
 func HandOver(to string) Order {
-	return func(r *replica.Replica, now core.Instant, tag any) { r.HandOver(now, to, tag) }
+	return func(r *replica.Replica, now core.Time, tag any) { r.HandOver(now, to, tag) }
 }
 
 // DropMaster orders a master to step down.
-func DropMaster(r *replica.Replica, now core.Instant, tag any) { r.DropMaster(now, tag) }
+func DropMaster(r *replica.Replica, now core.Time, tag any) { r.DropMaster(now, tag) }
 
 // Waive orders that updates no longer wait for a datacentre, or do again.
 func Waive(datacentre string, waived bool) Order {
-	return func(r *replica.Replica, now core.Instant, tag any) { r.Waive(now, datacentre, waived, tag) }
+	return func(r *replica.Replica, now core.Time, tag any) { r.Waive(now, datacentre, waived, tag) }
 }
 
 // Collapse orders a node to keep only so many segments of its log.
 func Collapse(leave int) Order {
-	return func(r *replica.Replica, _ core.Instant, tag any) { r.Collapse(leave, tag) }
+	return func(r *replica.Replica, _ core.Time, tag any) { r.Collapse(leave, tag) }
 }
 
 // CheckpointNow orders a checkpoint.
-func CheckpointNow(r *replica.Replica, _ core.Instant, tag any) { r.Checkpoint(tag) }
+func CheckpointNow(r *replica.Replica, _ core.Time, tag any) { r.Checkpoint(tag) }
 
 // operate draws the order of a slot, if it has one.
 func (m *Nemesis) operate(slot uint32) {

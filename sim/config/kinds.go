@@ -29,10 +29,10 @@ var GroupKinds = [...][]core.MessageKind{
 	GroupAccepts:    {core.KindAccept},
 	GroupVotes:      {core.KindAccepted, core.KindChosen},
 	GroupHeartbeats: {core.KindHeartbeat, core.KindHeartbeatReply},
-	GroupElections:  {core.KindAsk, core.KindAskYes, core.KindPrepare, core.KindPromise, core.KindBehind, core.KindNack},
+	GroupElections:  {core.KindPreVote, core.KindPreVoteGranted, core.KindPrepare, core.KindPromise, core.KindBehind, core.KindNack},
 	GroupCatchUp:    {core.KindFetch, core.KindEntries, core.KindSnapshotOffer, core.KindSnapshotFetch, core.KindSnapshotChunk},
-	GroupHandOvers:  {core.KindRelease, core.KindStandNow},
-	GroupLeases:     {core.KindHeartbeat, core.KindHeartbeatReply, core.KindRelease, core.KindStandNow},
+	GroupHandOvers:  {core.KindRelease, core.KindTimeoutNow},
+	GroupLeases:     {core.KindHeartbeat, core.KindHeartbeatReply, core.KindRelease, core.KindTimeoutNow},
 }
 
 // Has reports whether a message belongs to the group.

@@ -117,7 +117,7 @@ func (o Options) With(changes string) (Options, error) {
 
 // Files fills in how a node writes its log and its checkpoints.
 func (o *Options) Files(c *replica.Config) {
-	c.MaxEntries, c.CacheBytes, c.SegmentBytes = o.MaxEntries, int64(o.Cache), int64(o.Segment)
+	c.TLogMaxEntries, c.LogCacheBytes, c.TLogMaxSize = o.MaxEntries, int64(o.Cache), int64(o.Segment)
 	c.Retention = tlog.Retention{Entries: uint64(o.Retain)}
 	c.Compress, c.Reserve, c.BatchBytes = o.Compress, int64(o.Reserve), o.Batch
 	if o.Segment > 0 { // else a whole large one would be prepared

@@ -22,7 +22,7 @@ func wipe(w *cluster.World, n *cluster.Node, span int64) {
 // loseLog takes a node's log and leaves its store, if that says which cluster it is of: any other
 // is refused until an operator moves it away, which is a wipe.
 func loseLog(w *cluster.World, n *cluster.Node, _ int64) {
-	if !n.Sound() || n.Astray || w.Truth.Ghost.InForce(n.Cover()).Members.At == 0 || !w.Budget.MayForget(n) {
+	if !n.Sound() || n.Astray || w.Truth.Ghost.InForce(n.Cover()).Members.Instance == 0 || !w.Budget.MayForget(n) {
 		return
 	}
 	w.Counts[config.FaultLogLost]++

@@ -145,7 +145,7 @@ var restsCases = []Case{
 		g := ChosenValues(word)
 		l := TestLedgers(g)[0]
 		b := &Batch{Hard: core.HardState{Promised: Ballot(1, 1), Commit: 1}, Records: []core.Record{Entry(1, Ballot(1, 1), string(word)),
-			{Kind: core.RecordSetting, Bytes: core.EncodeSetting(nil, core.Setting{At: Pick[core.Instance](flawed, 0, 1), Waived: []string{"east"}})}}}
+			{Kind: core.RecordSetting, Bytes: core.EncodeSetting(nil, core.Setting{Instance: Pick[core.Instance](flawed, 0, 1), Waived: []string{"east"}})}}}
 		return FirstOf(l.Add(b, g), l.Rests(g))
 	}},
 }

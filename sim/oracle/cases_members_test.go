@@ -23,8 +23,8 @@ func change(spoil func(*core.Membership)) *changed {
 	g := Three()
 	c := &changed{Members: Members{Ghost: g, Ledgers: TestLedgers(g)}, entry: TestGenesis().Membership()}
 	c.Ledgers = append(c.Ledgers, &Ledger{seat: 3, ghost: g, Incarnation: core.Incarnation{4}})
-	c.entry.At, c.entry.LastID = 1, 4
-	c.entry.Change = core.Change{From: firstNew, Out: "n1", In: core.Member{Name: "n3", ID: 4, Incarnation: core.Incarnation{4}}}
+	c.entry.Instance, c.entry.LastID = 1, 4
+	c.entry.Change = core.Change{From: firstNew, Removed: "n1", Added: core.Member{Name: "n3", ID: 4, Incarnation: core.Incarnation{4}}}
 	if spoil != nil {
 		spoil(&c.entry)
 	}
@@ -66,14 +66,14 @@ func voteCase(what string, vote core.Message) Case {
 
 var memberCases = []Case{
 	entryCase("a change is in force too soon", func(m *core.Membership) { m.Change.From-- }),
-	entryCase("a member id is given again", func(m *core.Membership) { m.Change.In.ID = 2 }),
+	entryCase("a member id is given again", func(m *core.Membership) { m.Change.Added.ID = 2 }),
 	entryCase("a voter changes without a boundary", func(m *core.Membership) { m.Voters[2].Incarnation = core.Incarnation{7} }),
 	voteCase("a promise", &core.Promise{B: Ballot(2, 1)}),
 	voteCase("a vote", &core.Accepted{B: Ballot(2, 1)}),
 	voteCase("a grant", &core.HeartbeatReply{B: Ballot(2, 1), Granted: true}),
 	{Flaw: "a second change is made from one that is not in force", Play: func(flawed bool) *Violation {
 		c := change(nil)
-		c.entry.At, c.entry.Change = 2, core.Change{From: firstNew + 1, Out: "n2"}
+		c.entry.Instance, c.entry.Change = 2, core.Change{From: firstNew + 1, Removed: "n2"}
 		return c.hold(2, Ballot(1, 1), core.MembersValue(Pick[core.Instance](flawed, 1, 0), c.entry), 0, 1).found
 	}},
 	{Flaw: "an entry is accepted whose voters nobody knows", Play: func(flawed bool) *Violation {
@@ -105,11 +105,11 @@ var memberCases = []Case{
 	{Flaw: "a disk lacks a change that is not in force yet", Play: func(flawed bool) *Violation {
 		c := change(nil)
 		c.entry.Change = Pick(flawed, core.Change{}, c.entry.Change)
-		return c.Ghost.Knows("n0", core.EncodeSetting(nil, core.Setting{At: 1, Members: c.entry}), 1)
+		return c.Ghost.Knows("n0", core.EncodeSetting(nil, core.Setting{Instance: 1, Members: c.entry}), 1)
 	}},
 	{Flaw: "a process goes by the old voters behind the boundary", Play: func(flawed bool) *Violation {
 		c := filled()
-		return c.Ghost.GoesBy("n0", core.Setting{At: 1, Members: c.entry}, Pick(flawed, firstNew-1, firstNew-2))
+		return c.Ghost.GoesBy("n0", core.Setting{Instance: 1, Members: c.entry}, Pick(flawed, firstNew-1, firstNew-2))
 	}},
 	{Flaw: "a second cluster is founded", Play: func(flawed bool) *Violation {
 		genesis := TestGenesis()

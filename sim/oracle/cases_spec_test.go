@@ -13,7 +13,7 @@ import (
 // enacted is a run as the events tell it.
 type enacted struct {
 	s     *Steps
-	now   core.Instant
+	now   core.Time
 	pos   [3]core.Position
 	state [3]core.Event // as last reported
 	found *Violation
@@ -60,11 +60,11 @@ func (p *enacted) leads(seat core.Seat, b core.Ballot, q core.SeatSet) *enacted 
 }
 
 func (p *enacted) proposes(seat core.Seat, b core.Ballot, i core.Instance, v uint64) *enacted {
-	return p.takes(seat, core.Event{Action: core.ActPropose, Ballot: b, Instance: i, Digest: v}, nil)
+	return p.takes(seat, core.Event{Action: core.ActPropose, Ballot: b, Instance: i, ValueHash: v}, nil)
 }
 
 func (p *enacted) accepts(seat core.Seat, b core.Ballot, i core.Instance, v uint64) *enacted {
-	return p.takes(seat, core.Event{Action: core.ActAccept, Ballot: b, Instance: i, Digest: v}, func(e *core.Event) { e.Promised = b })
+	return p.takes(seat, core.Event{Action: core.ActAccept, Ballot: b, Instance: i, ValueHash: v}, func(e *core.Event) { e.Promised = b })
 }
 
 func (p *enacted) commits(seat core.Seat, b core.Ballot, i core.Instance) *enacted {
@@ -95,7 +95,7 @@ func atBoundary() (*enacted, core.Ballot) {
 	p.s.Changed(1, 3, []core.MemberID{1, 0, 4})
 	for i := core.Instance(1); i < 3; i++ {
 		p.proposes(0, b, i, 7).syncs(0).accepts(1, b, i, 7).syncs(1).commits(0, b, i)
-		p.takes(2, core.Event{Action: core.ActTake, Ballot: b, Instance: i, Digest: 7}, func(e *core.Event) { e.Commit = i })
+		p.takes(2, core.Event{Action: core.ActTake, Ballot: b, Instance: i, ValueHash: 7}, func(e *core.Event) { e.Commit = i })
 	}
 	return p, b
 }
@@ -168,7 +168,7 @@ var stepCases = []Case{
 	{Flaw: "a promise against a grant that still counts", Play: func(flawed bool) *Violation {
 		p, b := elected()
 		p.leased(0, b, core.ActLeaseReq, 1).leased(1, b, core.ActGrant, 1)
-		p.now += core.Instant(Pick(flawed, time.Second, 2*time.Second))
+		p.now += core.Time(Pick(flawed, time.Second, 2*time.Second))
 		return p.stands(2, 1, Ballot(2, 3), 1).found
 	}},
 	{Flaw: "a lease that a minority granted", Play: func(flawed bool) *Violation {
@@ -183,7 +183,7 @@ var stepCases = []Case{
 		p, b := elected()
 		p.leased(0, b, core.ActLeaseReq, 1).leased(1, b, core.ActGrant, 1).syncs(0, 1).leased(0, b, core.ActHold, 1)
 		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1).commits(0, b, 1)
-		return FirstOf(p.found, p.s.Serves(0, p.now+core.Instant(Pick(flawed, 2*time.Second, time.Millisecond))))
+		return FirstOf(p.found, p.s.Serves(0, p.now+core.Time(Pick(flawed, 2*time.Second, time.Millisecond))))
 	}},
 	{Flaw: "a node says that it holds what it holds in an older ballot", Play: func(flawed bool) *Violation {
 		p, b := elected()
@@ -198,7 +198,7 @@ var stepCases = []Case{
 	{Flaw: "a restart has forgotten a vote", Play: func(flawed bool) *Violation {
 		p, b := elected()
 		p.proposes(0, b, 1, 7).accepts(1, b, 1, 7).syncs(1)
-		held := []core.Event{{Action: core.ActHeld, Ballot: b, Instance: 1, Digest: 7}}
+		held := []core.Event{{Action: core.ActHeld, Ballot: b, Instance: 1, ValueHash: 7}}
 		return p.restarts(1, b, Pick(flawed, nil, held)...).found
 	}},
 	{Flaw: "a grant is dropped without a Release", Play: func(flawed bool) *Violation {

@@ -51,8 +51,8 @@ func TestExternalize_VoteOfANodeThatForgot(t *testing.T) {
 	x, ledgers, g := audit()
 	ledgers[0].Hurt = true
 	require.Nil(t, ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g))
-	require.Nil(t, x.Sent(From(0, &core.AskYes{B: Ballot(4, 2)})))
+	require.Nil(t, x.Sent(From(0, &core.PreVoteGranted{B: Ballot(4, 2)})))
 	require.Nil(t, ledgers[0].Add(&Batch{Hard: Promise(Ballot(2, 1))}, g))
-	require.Contains(t, x.Sent(From(0, &core.AskYes{B: Ballot(4, 2)})).Text, "forget")
+	require.Contains(t, x.Sent(From(0, &core.PreVoteGranted{B: Ballot(4, 2)})).Text, "forget")
 	require.Nil(t, x.Sent(From(0, &core.Nack{B: Ballot(4, 2)})))
 }

@@ -17,7 +17,7 @@ type Abstains struct {
 // gaveUp is when a process last did, by its own clock.
 type gaveUp struct {
 	life uint32 // 0: never
-	at   core.Instant
+	at   core.Time
 }
 
 // abstention is for how many lease periods.
@@ -25,7 +25,7 @@ const abstention = 2
 
 // Traced judges an action of a process with such a lease period. One that hears of a
 // hand-over may stand at once, and so may one that alone may lead.
-func (a *Abstains) Traced(seat core.Seat, life uint32, now core.Instant, period time.Duration, alone bool, e *core.Event) *Violation {
+func (a *Abstains) Traced(seat core.Seat, life uint32, now core.Time, period time.Duration, alone bool, e *core.Event) *Violation {
 	g := &a.gaveUp[seat]
 	switch e.Action {
 	case core.ActDrop:

@@ -38,15 +38,15 @@ func (c *Commits) Sent(env *core.Envelope) *Violation {
 		return c.claim(env.From, m.Commit, "HeartbeatReply")
 	case *core.Entries:
 		return c.entries(env.From, m)
-	case *core.StandNow:
-		return c.claim(env.From, m.Commit, "StandNow")
+	case *core.TimeoutNow:
+		return c.claim(env.From, m.Commit, "TimeoutNow")
 	case *core.Report:
 		return c.claim(env.From, m.Applied, "Report")
 	case *core.ReportReply:
 		return c.claim(env.From, m.Commit, "ReportReply")
 	case *core.SnapshotOffer:
 		return c.claim(env.From, max(m.Commit, m.Instance), "SnapshotOffer")
-	case *core.Probe, *core.Identity, *core.Ask, *core.AskYes, *core.Prepare, *core.Fetch, *core.Release, *core.SnapshotFetch, *core.SnapshotChunk:
+	case *core.Probe, *core.Identity, *core.PreVote, *core.PreVoteGranted, *core.Prepare, *core.Fetch, *core.Release, *core.SnapshotFetch, *core.SnapshotChunk:
 		return nil
 	default:
 		panic("sim: a message that commit-is-chosen does not know")

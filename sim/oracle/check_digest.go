@@ -59,7 +59,7 @@ type Digests struct {
 
 type markAt struct {
 	instance core.Instance
-	kind     core.MarkKind
+	kind     core.DigestKind
 }
 
 type markOf struct {
@@ -69,7 +69,7 @@ type markOf struct {
 
 // Mark judges a mark of a node's store: the first at its instance by the chosen
 // values, the others by the first.
-func (d *Digests) Mark(seat core.Seat, m core.Mark) *Violation {
+func (d *Digests) Mark(seat core.Seat, m core.Digest) *Violation {
 	at := markAt{m.Instance, m.Kind}
 	first, known := d.told[at]
 	if !known {
@@ -85,7 +85,7 @@ func (d *Digests) Mark(seat core.Seat, m core.Mark) *Violation {
 	return nil
 }
 
-func (d *Digests) isRight(seat core.Seat, m core.Mark) *Violation {
+func (d *Digests) isRight(seat core.Seat, m core.Digest) *Violation {
 	if d.Reference == nil {
 		return nil
 	}
@@ -93,7 +93,7 @@ func (d *Digests) isRight(seat core.Seat, m core.Mark) *Violation {
 		return Violated("commit-is-chosen", "n%d told a digest of instance %d, and only instances through %d are chosen", seat, m.Instance, d.Reference.Ghost.Prefix)
 	}
 	want := d.chain(m.Instance)
-	if m.Kind == core.MarkContent {
+	if m.Kind == core.DigestContent {
 		want = d.Content(m.Instance)
 	}
 	if m.Sum != want {

@@ -53,9 +53,9 @@ func (x *Externalize) Sent(env *core.Envelope) *Violation {
 		return x.granted(l, m, env)
 	case *core.Identity:
 		return x.identity(l, m, env)
-	case *core.Release, *core.StandNow, *core.SnapshotOffer, *core.SnapshotFetch, *core.SnapshotChunk:
+	case *core.Release, *core.TimeoutNow, *core.SnapshotOffer, *core.SnapshotFetch, *core.SnapshotChunk:
 		return nil
-	case *core.Probe, *core.Ask, *core.AskYes, *core.Behind, *core.Nack, *core.Chosen, *core.Fetch, *core.Entries, *core.Report, *core.ReportReply:
+	case *core.Probe, *core.PreVote, *core.PreVoteGranted, *core.Behind, *core.Nack, *core.Chosen, *core.Fetch, *core.Entries, *core.Report, *core.ReportReply:
 		return nil // they claim nothing about the sender's disk; commit-is-chosen looks at what they say is chosen
 	default:
 		panic("sim: a message that durable-before-send does not know")
@@ -65,7 +65,7 @@ func (x *Externalize) Sent(env *core.Envelope) *Violation {
 // votes reports whether a message is what only a node may send that knows its promises.
 func votes(msg core.Message) bool {
 	switch m := msg.(type) {
-	case *core.AskYes, *core.Prepare, *core.Promise, *core.Accept, *core.Accepted, *core.Heartbeat:
+	case *core.PreVoteGranted, *core.Prepare, *core.Promise, *core.Accept, *core.Accepted, *core.Heartbeat:
 		return true
 	case *core.HeartbeatReply:
 		return m.Granted

@@ -19,7 +19,7 @@ func (g *Ghost) changes(j core.Instance, m *core.Membership) *Violation {
 		return Violated("one-configuration", "instance %d changes the members, and the change of instance %d is in force only from instance %d on", j, g.Newest().At, g.Newest().From)
 	case !slices.EqualFunc(m.Voters, now.Voters, sameVoter) || m.Epoch != now.From:
 		return Violated("one-configuration", "the entry at instance %d says that %v vote since instance %d; by the entries before it %v do, since instance %d", j, m.Voters, m.Epoch, now.Voters, now.From)
-	case m.Change.Out == "" && m.Change.In.Name == "":
+	case m.Change.Removed == "" && m.Change.Added.Name == "":
 		return nil
 	}
 	next := now.After(m.Change)
@@ -28,7 +28,7 @@ func (g *Ghost) changes(j core.Instance, m *core.Membership) *Violation {
 	if g.Changed != nil {
 		g.Changed(next)
 	}
-	return Earlier(g.isNew(j, m.Change.In), boundary(next, m.Change.From))
+	return Earlier(g.isNew(j, m.Change.Added), boundary(next, m.Change.From))
 }
 
 func sameVoter(a, b core.Member) bool {

@@ -9,7 +9,7 @@ func (l *Ledger) Rests(g *Ghost) *Violation {
 		if !l.HeldChosen(i, g) {
 			return Violated("exact-recovery", "n%d logged that instance %d is chosen, and holds no value for it", l.seat, i)
 		}
-		if g.setting(i).At == i && l.setting < i {
+		if g.setting(i).Instance == i && l.setting < i {
 			return Violated("exact-recovery", "n%d logged that instance %d is chosen, and not the setting that follows from it", l.seat, i)
 		}
 	}

@@ -27,7 +27,7 @@ func Repeats(sent []core.Envelope, inputs int) *Violation {
 		}
 		m := saying{to: sent[i].To, text: Describe(sent[i].Msg)}
 		if id, ok := sent[i].Msg.(*core.Identity); ok {
-			m.life = id.Life
+			m.life = id.ProcessID
 		}
 		if times[m]++; times[m] > sameAtMost+inputs {
 			return Violated("bounded-backlog", "n%d sent n%d the same message %d times in one turn, of at most %d: %s", sent[i].From, m.to, times[m], sameAtMost+inputs, m.text)

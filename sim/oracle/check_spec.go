@@ -45,7 +45,7 @@ func (s *Steps) Deciding(seat core.Seat) core.Instance {
 }
 
 // Took judges a step of a node, whose disk votes at Deciding or not, at an instant of its clock.
-func (s *Steps) Took(seat core.Seat, voter bool, now core.Instant, e *core.Event) *Violation {
+func (s *Steps) Took(seat core.Seat, voter bool, now core.Time, e *core.Event) *Violation {
 	if s.Lost {
 		return nil
 	}
@@ -56,7 +56,7 @@ func (s *Steps) Took(seat core.Seat, voter bool, now core.Instant, e *core.Event
 }
 
 // Restarted judges what a process has found on its disk.
-func (s *Steps) Restarted(seat core.Seat, voter, damaged bool, now core.Instant, found []core.Event) *Violation {
+func (s *Steps) Restarted(seat core.Seat, voter, damaged bool, now core.Time, found []core.Event) *Violation {
 	if s.Lost {
 		return nil
 	}
@@ -89,7 +89,7 @@ func (s *Steps) Says(seat core.Seat, m *core.HeartbeatReply, first core.Instance
 }
 
 // Serves judges that a node would serve consistent reads at an instant of its clock.
-func (s *Steps) Serves(seat core.Seat, now core.Instant) *Violation {
+func (s *Steps) Serves(seat core.Seat, now core.Time) *Violation {
 	if s.Lost {
 		return nil
 	}

@@ -12,16 +12,16 @@ import (
 // interrupt a master that does its work every few lease periods, for ever.
 type Wishes [config.MaxNodes]struct {
 	life   uint32
-	vain   int          // ballots since it last got something chosen
-	last   core.Instant // when the last one began, by its own clock
-	ballot core.Ballot  // the last one
+	vain   int         // ballots since it last got something chosen
+	last   core.Time   // when the last one began, by its own clock
+	ballot core.Ballot // the last one
 }
 
 // mostDoubled bounds, as a power of two, how much longer it waits.
 const mostDoubled = 6
 
 // Traced takes in an action of a process.
-func (w *Wishes) Traced(seat core.Seat, life uint32, now core.Instant, e *core.Event) {
+func (w *Wishes) Traced(seat core.Seat, life uint32, now core.Time, e *core.Event) {
 	s := &w[seat]
 	if s.life != life {
 		s.life, s.vain = life, 0
@@ -38,9 +38,9 @@ func (w *Wishes) Traced(seat core.Seat, life uint32, now core.Instant, e *core.E
 
 // Says judges an answer to a heartbeat. One may leave in the turn in which its sender stands, or
 // later, after the sync that it waits for: it is to an older ballot then.
-func (w *Wishes) Says(seat core.Seat, now core.Instant, period time.Duration, m *core.HeartbeatReply) *Violation {
+func (w *Wishes) Says(seat core.Seat, now core.Time, period time.Duration, m *core.HeartbeatReply) *Violation {
 	s := &w[seat]
-	if since := now.Sub(s.last); m.Wants && s.vain > 0 && since > 0 && !m.B.Less(s.ballot) && since < 2*period<<min(s.vain, mostDoubled) {
+	if since := now.Sub(s.last); m.WantsToLead && s.vain > 0 && since > 0 && !m.B.Less(s.ballot) && since < 2*period<<min(s.vain, mostDoubled) {
 		return Violated("liveness", "n%d asked for mastership %s after its last ballot; after %d ballots that failed it should wait longer, with a lease period of %s", seat, since, s.vain, period)
 	}
 	return nil

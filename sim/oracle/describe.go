@@ -14,10 +14,10 @@ func Describe(msg core.Message) string {
 		return "Probe"
 	case *core.Identity:
 		return describeIdentity(m)
-	case *core.Ask:
-		return fmt.Sprintf("Ask b=%v from=%d", m.B, m.From)
-	case *core.AskYes:
-		return fmt.Sprintf("AskYes b=%v", m.B)
+	case *core.PreVote:
+		return fmt.Sprintf("PreVote b=%v from=%d", m.B, m.From)
+	case *core.PreVoteGranted:
+		return fmt.Sprintf("PreVoteGranted b=%v", m.B)
 	case *core.Prepare:
 		return fmt.Sprintf("Prepare b=%v from=%d", m.B, m.From)
 	case *core.Promise:
@@ -44,8 +44,8 @@ func Describe(msg core.Message) string {
 		return fmt.Sprintf("Entries commit=%d %s", m.Commit, describeEntries(m.Entries))
 	case *core.Release:
 		return fmt.Sprintf("Release b=%v", m.B)
-	case *core.StandNow:
-		return fmt.Sprintf("StandNow b=%v commit=%d", m.B, m.Commit)
+	case *core.TimeoutNow:
+		return fmt.Sprintf("TimeoutNow b=%v commit=%d", m.B, m.Commit)
 	case *core.SnapshotOffer:
 		return fmt.Sprintf("SnapshotOffer instance=%d commit=%d", m.Instance, m.Commit)
 	case *core.SnapshotFetch:
@@ -54,7 +54,7 @@ func Describe(msg core.Message) string {
 		return fmt.Sprintf("SnapshotChunk instance=%d gone=%t begin=%t done=%t after=%08x bytes=%d", m.Instance, m.Gone, m.Begin, m.Done,
 			m.After, len(m.Bytes))
 	case *core.Report:
-		return fmt.Sprintf("Report applied=%d void=%d marks=%d", m.Applied, m.VoidID, len(m.Marks))
+		return fmt.Sprintf("Report applied=%d void=%d marks=%d", m.Applied, m.VoidID, len(m.Digests))
 	case *core.ReportReply:
 		return fmt.Sprintf("ReportReply commit=%d", m.Commit)
 	default:
@@ -93,6 +93,6 @@ func describeEntries(entries []core.Entry) string {
 }
 
 // MessageNames are the kinds of messages by number.
-var MessageNames = [...]string{"", "Probe", "Identity", "Ask", "AskYes", "Prepare", "Promise", "Behind", "Nack", "Accept",
-	"Accepted", "Chosen", "Heartbeat", "HeartbeatReply", "Fetch", "Entries", "Release", "StandNow", "SnapshotOffer",
+var MessageNames = [...]string{"", "Probe", "Identity", "PreVote", "PreVoteGranted", "Prepare", "Promise", "Behind", "Nack", "Accept",
+	"Accepted", "Chosen", "Heartbeat", "HeartbeatReply", "Fetch", "Entries", "Release", "TimeoutNow", "SnapshotOffer",
 	"SnapshotFetch", "SnapshotChunk", "Report", "ReportReply"}

@@ -148,7 +148,7 @@ func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *Ghost) 
 		if err != nil {
 			return Violated("exact-recovery", "n%d logged a setting that does not decode: %v", l.seat, err)
 		}
-		l.setting = max(l.setting, s.At)
+		l.setting = max(l.setting, s.Instance)
 	default:
 		if r.Kind < firstNotice {
 			return Violated("exact-recovery", "n%d logged a record of kind %d", l.seat, r.Kind)

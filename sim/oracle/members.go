@@ -36,9 +36,9 @@ func (c *Configuration) Voter(seat core.Seat) core.Member {
 
 // After returns the voters that a change makes of these, without a place in the log.
 func (c *Configuration) After(change core.Change) *Configuration {
-	voters := slices.DeleteFunc(slices.Clone(c.Voters), func(v core.Member) bool { return v.Name == change.Out || v.Name == change.In.Name })
-	if change.In.Name != "" {
-		voters = append(voters, change.In)
+	voters := slices.DeleteFunc(slices.Clone(c.Voters), func(v core.Member) bool { return v.Name == change.Removed || v.Name == change.Added.Name })
+	if change.Added.Name != "" {
+		voters = append(voters, change.Added)
 	}
 	return configurationOf(voters)
 }
@@ -88,7 +88,7 @@ func (g *Ghost) found(seat core.Seat, genesis *core.Genesis) *Violation {
 // Open lists the memberships that are proposed, and may yet be chosen and count.
 func (g *Ghost) Open() (all []core.Membership) {
 	for _, p := range g.open {
-		if p.instance > g.Prefix && p.base >= g.Members().At {
+		if p.instance > g.Prefix && p.base >= g.Members().Instance {
 			all = append(all, p.members)
 		}
 	}

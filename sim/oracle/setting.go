@@ -15,14 +15,14 @@ func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
 		return nil
 	}
 	s := g.InForce(i)
-	s.At = i
+	s.Instance = i
 	if w, err := v.Waiver(); err == nil {
 		waive(&s, w)
 	}
 	if v.Kind() == core.KindVersion && v.Needs() > s.Version {
 		s.Version, s.Since = v.Needs(), i
 	}
-	if base, m, err := v.Members(); err == nil && base == s.Members.At { // else it was made from one that is gone
+	if base, m, err := v.Members(); err == nil && base == s.Members.Instance { // else it was made from one that is gone
 		found, s.Members = g.changes(i, &m), m
 	}
 	g.settings = append(g.settings, s)
@@ -50,7 +50,7 @@ func listed(names []string, name string, with bool) []string {
 // setting returns that of the last control entry through instance i, as disks keep it.
 func (g *Ghost) setting(i core.Instance) *core.Setting {
 	k := len(g.settings) - 1
-	for g.settings[k].At > i {
+	for g.settings[k].Instance > i {
 		k--
 	}
 	return &g.settings[k]
@@ -64,7 +64,7 @@ func (g *Ghost) InForce(i core.Instance) core.Setting {
 // behind returns what a setting is once configuration c is in force. A datacentre's waiver ends with its last
 // voter, a provisional one also with a new voter there.
 func behind(s core.Setting, c *Configuration) core.Setting {
-	m, in := &s.Members, s.Members.Change.In
+	m, in := &s.Members, s.Members.Change.Added
 	if m.Epoch >= c.From {
 		return s
 	}
@@ -104,7 +104,7 @@ func (g *Ghost) MayChange() bool {
 // LastChange returns the instance of the newest entry that changed the members or the version.
 func (g *Ghost) LastChange() core.Instance {
 	s := g.setting(g.Prefix)
-	return max(s.Since, s.Members.At)
+	return max(s.Since, s.Members.Instance)
 }
 
 // Knows judges that the setting on a disk is what all control entries come to that are chosen
@@ -115,12 +115,12 @@ func (g *Ghost) Knows(who string, encoded []byte, i core.Instance) *Violation {
 	if err != nil {
 		return Violated("exact-recovery", "%s has a setting that does not decode: %v", who, err)
 	}
-	return g.GoesBy(who, behind(s, g.Configuration(max(i, s.At)+1)), i)
+	return g.GoesBy(who, behind(s, g.Configuration(max(i, s.Instance)+1)), i)
 }
 
 // GoesBy judges likewise the setting that a process with this commit index acts on.
 func (g *Ghost) GoesBy(who string, s core.Setting, commit core.Instance) *Violation {
-	i := max(commit, s.At)
+	i := max(commit, s.Instance)
 	want, check := behind(*g.setting(i), g.Configuration(i+1)), "locality"
 	if bytes.Equal(core.EncodeSetting(nil, s), core.EncodeSetting(nil, want)) {
 		return nil

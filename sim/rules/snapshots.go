@@ -66,9 +66,9 @@ func KeepsAsking(seat core.Seat, since, most time.Duration, stopped bool) *oracl
 
 // Awaited is the piece of a snapshot that a process waits for.
 type Awaited struct {
-	First core.Instant  // asked for, whichever snapshot it is of; 0: not yet
+	First core.Time     // asked for, whichever snapshot it is of; 0: not yet
 	Began int64         // in true time
-	Since core.Instant  // first asked for; 0: none
+	Since core.Time     // first asked for; 0: none
 	of    core.Instance // the snapshot, 0: the newest
 	again int           // how often since then
 	Took  time.Duration // the piece before it
@@ -79,7 +79,7 @@ type Awaited struct {
 // asked five times, so that is never more than 16 fifths. Who hears that a snapshot is gone
 // asks for another one at once. The process counts from within its turn, which may have begun
 // that much earlier.
-func (a *Awaited) Most(of core.Instance, now core.Instant, period, turn time.Duration) time.Duration {
+func (a *Awaited) Most(of core.Instance, now core.Time, period, turn time.Duration) time.Duration {
 	if of == a.of {
 		a.again++
 	}
@@ -90,7 +90,7 @@ func (a *Awaited) Most(of core.Instance, now core.Instant, period, turn time.Dur
 }
 
 // Came notes that a piece has come.
-func (a *Awaited) Came(now core.Instant) {
+func (a *Awaited) Came(now core.Time) {
 	if a.Since != 0 {
 		*a = Awaited{Took: now.Sub(a.Since)}
 	}
@@ -111,7 +111,7 @@ type Source struct {
 	// vain says that nothing came of the last one, and that nobody was asked since.
 	Vain   bool
 	Silent int           // snapshots that came to nothing since the last one that was installed
-	Until  core.Instant  // when somebody must have been asked
+	Until  core.Time     // when somebody must have been asked
 	commit core.Instance // by then: a peer that gives entries after all is asked for more
 }
 
@@ -126,7 +126,7 @@ func (s *Source) Asked(from core.Seat, done uint64) {
 }
 
 // Ends notes that a process installs no snapshot any more.
-func (s *Source) Ends(now core.Instant, st *replica.Status) {
+func (s *Source) Ends(now core.Time, st *replica.Status) {
 	vain := st.Install.Done == s.done
 	silent := 0
 	if vain {
@@ -150,8 +150,8 @@ func (s *Source) Asks(seat, to core.Seat, st *replica.Status, voters int) *oracl
 // Frees judges a node whose state is a snapshot now, so that its log begins anew: no peer
 // can be fed from what it held before.
 func Frees(seat core.Seat, s replica.Status) *oracle.Violation {
-	if free := min(s.Checkpoint, s.Older) + 1; s.Exports == 0 && s.Kept < free {
-		return oracle.Violated("bounded-resources", "n%d has installed a snapshot of instance %d, and keeps its log from instance %d on", seat, s.Checkpoint, s.Kept)
+	if free := min(s.Checkpoint, s.OlderCheckpoint) + 1; s.Exports == 0 && s.LogNeededFrom < free {
+		return oracle.Violated("bounded-resources", "n%d has installed a snapshot of instance %d, and keeps its log from instance %d on", seat, s.Checkpoint, s.LogNeededFrom)
 	}
 	return nil
 }

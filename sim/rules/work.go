@@ -71,7 +71,7 @@ func Ending(seat core.Seat, jobs []*replica.Job) *oracle.Violation {
 }
 
 // Undone judges what came of a second look.
-func Undone(seat core.Seat, now, wake core.Instant, again *replica.Output) *oracle.Violation {
+func Undone(seat core.Seat, now, wake core.Time, again *replica.Output) *oracle.Violation {
 	switch {
 	case again.Fatal != nil:
 		return oracle.Violated("no-work-left", "n%d should have stopped in this turn, and would only when something else happens: %v", seat, again.Fatal)

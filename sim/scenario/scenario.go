@@ -261,7 +261,7 @@ func playOverwritten(s *sim.Stage) string {
 	unheard := true
 	s.Net.Drop = func(from, to core.Seat, msg core.Message) bool {
 		switch msg.(type) {
-		case *core.Ask, *core.Prepare, *core.Accept, *core.Heartbeat:
+		case *core.PreVote, *core.Prepare, *core.Accept, *core.Heartbeat:
 			return to == m.Seat || unheard && from == m.Seat
 		default:
 			return unheard && from == m.Seat

@@ -28,7 +28,7 @@ func (net *Network) remember(env *core.Envelope) {
 		return
 	}
 	switch env.Msg.(type) {
-	case *core.AskYes, *core.Promise, *core.Behind, *core.Nack, *core.Accepted, *core.Chosen, *core.HeartbeatReply:
+	case *core.PreVoteGranted, *core.Promise, *core.Behind, *core.Nack, *core.Accepted, *core.Chosen, *core.HeartbeatReply:
 		a := &net.answers[env.To]
 		a.kept[a.next%keptAnswers] = *env
 		a.next++

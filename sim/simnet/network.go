@@ -100,7 +100,7 @@ func (net *Network) Send(env *core.Envelope) {
 	}
 	net.run.Trace(l.from, "send", env)
 	l.add(id, env)
-	if !net.opts.Share || len(l.building) > frame.Soft {
+	if !net.opts.Share || len(l.building) > frame.SoftLimit {
 		l.flush()
 	}
 }

@@ -101,7 +101,7 @@ func (w *specWriter) choices(e *core.Event) func(*Line) {
 		case core.ActAccept, core.ActPropose, core.ActTake:
 			l.num("b", w.ballots[e.Ballot])
 			l.num("i", int(e.Instance))
-			l.num("v", w.value(e.Digest))
+			l.num("v", w.value(e.ValueHash))
 		case core.ActLearn:
 			l.num("b", w.ballots[e.Ballot])
 			l.num("c", int(e.Instance))

@@ -31,10 +31,10 @@ func (m *specImage) take(e *core.Event) {
 	m.promised = e.Promised
 	switch e.Action {
 	case core.ActAccept, core.ActPropose, core.ActHeld:
-		m.log[e.Instance] = specVote{e.Ballot, e.Digest}
+		m.log[e.Instance] = specVote{e.Ballot, e.ValueHash}
 	case core.ActTake:
 		if old, ok := m.log[e.Instance]; !ok || old.ballot.Less(e.Ballot) {
-			m.log[e.Instance] = specVote{e.Ballot, e.Digest}
+			m.log[e.Instance] = specVote{e.Ballot, e.ValueHash}
 		}
 	case core.ActLeaseReq, core.ActGrant:
 		m.granted = true

@@ -169,7 +169,7 @@ func (w *specWriter) masters(i int, ev *Event) error {
 		if i+k >= len(w.t.Events) || w.t.Events[i+k].Event.Action != core.ActPropose || w.t.Events[i+k].Seat != ev.Seat {
 			return fmt.Errorf("sim: n%d proposes more than a window again at %s: this spec can't tell it", ev.Seat, cluster.Stamp(ev.At))
 		}
-		vals = append(vals, w.value(w.t.Events[i+k].Event.Digest))
+		vals = append(vals, w.value(w.t.Events[i+k].Event.ValueHash))
 	}
 	var quorum []int
 	for seat := range core.Seat(w.t.Nodes()) {

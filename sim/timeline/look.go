@@ -85,7 +85,7 @@ func leasedUntil(n *cluster.Node) int64 {
 	low, high := n.Clk.At(n.W.Now), core.Never // leased at low, not at high
 	for low+1 < high {
 		mid := low + (high-low)/2
-		if n.Replica.Reads().Leased(func() core.Instant { return mid }) {
+		if n.Replica.Reads().Leased(func() core.Time { return mid }) {
 			low = mid
 		} else {
 			high = mid

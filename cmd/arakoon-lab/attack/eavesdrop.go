@@ -54,7 +54,7 @@ func (s *stage) eavesdrop(ctx context.Context, dead string) (*secrets, error) {
 	for {
 		for _, to := range s.c.Names() {
 			if conn, _, err := s.greet(ctx, dead, to); err == nil { // not the dead one
-				_ = send(conn, core.Envelope{From: s.seat(dead), To: s.seat(to), Msg: &core.Probe{Life: 1}})
+				_ = send(conn, core.Envelope{From: s.seat(dead), To: s.seat(to), Msg: &core.Probe{ProcessID: 1}})
 			}
 		}
 		select {

@@ -78,7 +78,7 @@ func halfHellos(ctx context.Context, s *stage) error {
 func endlessQuestions(ctx context.Context, s *stage) error {
 	const connections = 20 // for each pair, each made anew when it has asked
 	s.eachPair(func(from, to string) {
-		questions := slices.Repeat([]core.Envelope{{From: s.seat(from), To: s.seat(to), Msg: &core.Probe{Life: 1}}}, 16)
+		questions := slices.Repeat([]core.Envelope{{From: s.seat(from), To: s.seat(to), Msg: &core.Probe{ProcessID: 1}}}, 16)
 		var wg sync.WaitGroup
 		for range connections {
 			wg.Go(func() {

@@ -164,7 +164,7 @@ func (t *torture) lastWord(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.print("all nodes agree: digest=%s keys=%d at=%d", page.ContentDigest, page.KeyCount, page.At)
+	t.print("all nodes agree: digest=%s keys=%d at=%d", page.ContentDigest, page.KeyCount, page.Instance)
 	acked := t.load.counters.ackedNow()
 	got, err := t.admin.MultiGetOption(ctx, t.load.counters.keys())
 	if err != nil {

@@ -124,7 +124,7 @@ func (t *sitesTrial) lose(c *cluster.Cluster, place string) error {
 		}
 	}
 	for _, name := range names {
-		if err := c.Gone(name); err != nil {
+		if err := c.WaitExit(name); err != nil {
 			return err
 		}
 		from := c.Config().Node(name).Home

@@ -9,7 +9,7 @@ const GUTTER = 96, RULER = 26, LANE = T.lanes.length <= 3 ? 124 : 96, ROW = 22;
 const NUMBERED = 60; // so many decisions at most are drawn, each with its number
 
 const GROUPS = {
-  election: ["Ask", "AskYes", "Prepare", "Promise", "Behind", "Nack", "StandNow", "Release"],
+  election: ["PreVote", "PreVoteGranted", "Prepare", "Promise", "Behind", "Nack", "TimeoutNow", "Release"],
   accept: ["Accept", "Accepted", "Chosen"],
   heartbeat: ["Heartbeat", "HeartbeatReply"],
   catchup: ["Fetch", "Entries"],

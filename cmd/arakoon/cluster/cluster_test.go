@@ -142,10 +142,10 @@ func TestKillAndStop(t *testing.T) {
 }
 
 func TestDifferent(t *testing.T) {
-	same := admin.StatusPage{Name: "a", At: 3, KeyCount: 1, ContentDigest: "x", Chain: "y"}
+	same := admin.StatusPage{Name: "a", Instance: 3, KeyCount: 1, ContentDigest: "x", Chain: "y"}
 	require.NoError(t, different([]admin.StatusPage{same, same, same}))
 	for _, change := range []func(*admin.StatusPage){
-		func(p *admin.StatusPage) { p.At++ },
+		func(p *admin.StatusPage) { p.Instance++ },
 		func(p *admin.StatusPage) { p.KeyCount++ },
 		func(p *admin.StatusPage) { p.ContentDigest = "z" },
 		func(p *admin.StatusPage) { p.Chain = "z" },

@@ -120,11 +120,11 @@ func (c *Cluster) Kill(name string) error {
 	if err := c.Signal(name, syscall.SIGKILL); err != nil {
 		return err
 	}
-	return c.Gone(name)
+	return c.WaitExit(name)
 }
 
-// Gone waits for the end of a process that was sent a signal which ends it.
-func (c *Cluster) Gone(name string) error {
+// WaitExit waits for the end of a process that was sent a signal which ends it.
+func (c *Cluster) WaitExit(name string) error {
 	p := c.get(name)
 	if p == nil {
 		return fmt.Errorf("node %s doesn't run", name)

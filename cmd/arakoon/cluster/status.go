@@ -84,9 +84,9 @@ func different(pages []admin.StatusPage) error {
 	for _, p := range pages[1:] {
 		// A node with much in memory tells no digest of the content: then the chain of its updates has to do.
 		content := p.ContentDigest != first.ContentDigest && p.ContentDigest != "" && first.ContentDigest != ""
-		if p.At != first.At || content || p.KeyCount != first.KeyCount || p.Chain != first.Chain {
+		if p.Instance != first.Instance || content || p.KeyCount != first.KeyCount || p.Chain != first.Chain {
 			return fmt.Errorf("%s at instance %d: %s, %d keys; %s at instance %d: %s, %d keys",
-				first.Name, first.At, first.ContentDigest, first.KeyCount, p.Name, p.At, p.ContentDigest, p.KeyCount)
+				first.Name, first.Instance, first.ContentDigest, first.KeyCount, p.Name, p.Instance, p.ContentDigest, p.KeyCount)
 		}
 	}
 	return nil

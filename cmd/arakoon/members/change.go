@@ -100,7 +100,7 @@ func (c *Changer) survey(ctx context.Context) error {
 		return err
 	}
 	c.last, c.known = best, s.Config()
-	c.known.Incarnation = best.Cluster
+	c.known.ClusterIncarnation = best.Cluster
 	for i := range best.Members {
 		if m := &best.Members[i]; m.Voter && errors.Is(s.answers[m.Name].err, ErrOldBuild) {
 			return fmt.Errorf("%s: %w", m.Name, ErrOldBuild)

@@ -61,15 +61,15 @@ func TestCheckJoinable_RefusesANodeWithAnotherFile(t *testing.T) {
 
 func TestSurvey_TwoClustersAreToldApartByTheFileOnly(t *testing.T) {
 	other := known(voter("b"))
-	other.Cluster, other.At = "00000001", 99
+	other.Cluster, other.Instance = "00000001", 99
 	file := fileOf(newFake(t, "a", known(voter("a"))), newFake(t, "b", other))
 	_, err := RunSurvey(t.Context(), file).Best()
 	require.ErrorContains(t, err, "these are two clusters")
-	file.Incarnation = "5a0c91e7"
+	file.ClusterIncarnation = "5a0c91e7"
 	best, err := RunSurvey(t.Context(), file).Best()
 	require.NoError(t, err)
 	require.Equal(t, "a", best.Source)
-	file.Incarnation = "00000002"
+	file.ClusterIncarnation = "00000002"
 	_, err = RunSurvey(t.Context(), file).Best()
 	require.ErrorContains(t, err, "a: it is of cluster_incarnation 5a0c91e7")
 }
@@ -146,6 +146,6 @@ func TestFile_IsOneThatServersRead(t *testing.T) {
 	require.Equal(t, []string{"a", "w", "l", "copy"}, cfg.Names())
 	a := cfg.Node("a")
 	require.Equal(t, []any{"5a0c91e7", 3 * time.Second, "at-a:3", "/data", false, true, true},
-		[]any{cfg.Incarnation, cfg.LeasePeriod, addressText(a), a.Home, a.Learner, cfg.Node("w").Witness, cfg.Node("l").Learner})
+		[]any{cfg.ClusterIncarnation, cfg.LeasePeriod, addressText(a), a.Home, a.Learner, cfg.Node("w").Witness, cfg.Node("l").Learner})
 	require.Contains(t, text, "directories of l: check home")
 }

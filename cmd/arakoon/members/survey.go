@@ -128,7 +128,7 @@ func (s *Survey) record(a answer) {
 
 // isOurCluster reports whether m has members and matches the file's cluster_incarnation, if any.
 func (s *Survey) isOurCluster(m *client.Membership) bool {
-	return m != nil && len(m.Members) > 0 && cmp.Or(s.file.Incarnation, m.Cluster) == m.Cluster
+	return m != nil && len(m.Members) > 0 && cmp.Or(s.file.ClusterIncarnation, m.Cluster) == m.Cluster
 }
 
 func (s *Survey) names() []string { return slices.Sorted(maps.Keys(s.answers)) }

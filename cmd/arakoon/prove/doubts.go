@@ -12,7 +12,7 @@ import (
 // may have put it in force and gone on without this datacentre.
 func (p *Proof) checkSettings(dc string, g *core.Genesis, above map[core.Instance]core.Entry) {
 	chosen := decoded(p.setting)
-	if m := chosen.Members; m.Change.From != 0 && p.Base >= m.At+core.Instance(g.Alpha) {
+	if m := chosen.Members; m.Change.From != 0 && p.Base >= m.Instance+core.Instance(g.Alpha) {
 		chosen = afterChange(chosen) // only no-ops are left before the boundary
 	}
 	p.checkVoters(dc, g, chosen.Members)
@@ -24,9 +24,9 @@ func (p *Proof) checkSettings(dc string, g *core.Genesis, above map[core.Instanc
 	}
 	switch last := decoded(setting); {
 	case chosen.Has(dc):
-		p.doubt("datacentre %s is waived, as of instance %d: updates were acknowledged without it since", dc, chosen.At)
-	case last.At > chosen.At && last.Has(dc):
-		p.doubt("a waiver of datacentre %s was proposed, up to instance %d: if it was chosen, updates may have been acknowledged without it", dc, last.At)
+		p.doubt("datacentre %s is waived, as of instance %d: updates were acknowledged without it since", dc, chosen.Instance)
+	case last.Instance > chosen.Instance && last.Has(dc):
+		p.doubt("a waiver of datacentre %s was proposed, up to instance %d: if it was chosen, updates may have been acknowledged without it", dc, last.Instance)
 	}
 }
 

@@ -16,8 +16,8 @@ func TestCheckSettings_GoesByTheVotersOfTheLog(t *testing.T) {
 		{Name: "a", Member: 1, Incarnation: core.Incarnation{1}, Datacentre: "east"},
 		{Name: "b", Seat: 1, Member: 2, Incarnation: core.Incarnation{2}, Datacentre: "west"}}}
 	m := g.Membership()
-	m.At, m.LastID = 10, 3
-	m.Change = core.Change{From: 30, Out: "b", In: core.Member{Name: "c", ID: 3, Incarnation: core.Incarnation{3}, Datacentre: "north"}}
+	m.Instance, m.LastID = 10, 3
+	m.Change = core.Change{From: 30, Removed: "b", Added: core.Member{Name: "c", ID: 3, Incarnation: core.Incarnation{3}, Datacentre: "north"}}
 	change := core.MembersValue(0, m)
 	for _, c := range []struct {
 		name, dc      string

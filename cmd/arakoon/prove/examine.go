@@ -221,7 +221,7 @@ func (h *openedNode) openLog(o *Options, n *Node) error {
 		return fmt.Errorf("there is no log in %s: %w", n.LogDir, err)
 	}
 	options := tlog.Options{Dir: ".", ClusterID: o.ClusterID, Node: n.Name, Rand: random}
-	options.Beside(h.store)
+	options.SetStateMachine(h.store)
 	h.log, h.opened, err = tlog.Open(d, options)
 	if err == nil && h.storeDisk != nil {
 		err = h.store.Bind(h.opened.Incarnation) // refuses the store of another log

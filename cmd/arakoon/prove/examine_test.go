@@ -167,11 +167,11 @@ func TestExamine_SaysWhyAProofIsIncomplete(t *testing.T) {
 		}, "the log of b is not that of the voter"},
 		{"majority", core.RuleMajority, func(*site) {}, ""}, // two of four: nothing passes without this site
 		{"waived", core.RuleLocality, func(s *site) {
-			s.accept("b", 3, &core.Setting{At: 2, Waived: []string{"east"}}, three...)
+			s.accept("b", 3, &core.Setting{Instance: 2, Waived: []string{"east"}}, three...)
 		}, "datacentre east is waived, as of instance 2:"},
 		{"waived and restored", core.RuleLocality, func(s *site) {
-			s.accept("a", 2, &core.Setting{At: 1, Waived: []string{"east"}})
-			s.accept("b", 3, &core.Setting{At: 2})
+			s.accept("a", 2, &core.Setting{Instance: 1, Waived: []string{"east"}})
+			s.accept("b", 3, &core.Setting{Instance: 2})
 		}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
