@@ -166,7 +166,7 @@ func (n *Node) membersMayChange() bool {
 
 // mayProposeMembers reports whether a master may propose a membership now: one at a time.
 func (n *Node) mayProposeMembers() bool {
-	return n.admitsValues() && len(n.proposer.inFlight) < int(n.alpha()) && n.Fits(MaxSettingBytes) && !n.inFlight(KindMembers)
+	return n.admitsValues() && len(n.proposer.inFlight) < int(n.alpha()) && n.Fits(MaxSettingBytes) && !n.kindInFlight(KindMembers)
 }
 
 // tickAdmissions proposes what a master does about members by itself.

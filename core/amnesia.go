@@ -91,7 +91,7 @@ func (n *Node) Forked() bool { return n.acceptor.voidID == everyID }
 // detectFork looks for a later epoch of which this node, the only voter, knows nothing: no change
 // is chosen without its disk.
 func (n *Node) detectFork(env *Envelope) {
-	if env.Epoch > n.members.Epoch && n.knowsThisDisk(env) && len(n.members.Voters) == 1 && n.votes() && !n.changing() {
+	if env.Epoch > n.members.Epoch && n.knowsThisDisk(env) && len(n.members.Voters) == 1 && n.votes() && !n.changingVoters() {
 		n.stepDown()
 		n.acceptor.voidID = everyID
 		n.append(Record{Kind: RecordForgotten, Instance: n.acceptor.last(), Ballot: Ballot{Member: everyID}})

@@ -27,12 +27,12 @@ type members struct {
 // Membership returns the members as far as this node knows what is chosen; none while it is blank.
 func (n *Node) Membership() Membership { return n.members.Membership }
 
-// changing reports whether a change of voters is chosen and not in force yet.
-func (n *Node) changing() bool { return n.locality.setting.Members.Change.From != 0 }
+// changingVoters reports whether a change of voters is chosen and not in force yet.
+func (n *Node) changingVoters() bool { return n.locality.setting.Members.Change.From != 0 }
 
 // boundary is the first instance that the present voters are known not to decide.
 func (n *Node) boundary() Instance {
-	if !n.changing() {
+	if !n.changingVoters() {
 		return math.MaxUint64
 	}
 	return n.locality.setting.Members.Change.From
@@ -48,13 +48,13 @@ func (n *Node) proposable() Instance {
 // chosen. The rest has nothing to prove, so a majority chooses it under every rule: a datacentre
 // that is lost now would block it with no instance left for a waiver.
 func (n *Node) pastUpdates() bool {
-	return n.changing() && n.learner.commit >= n.locality.setting.Members.Instance+n.alpha()
+	return n.changingVoters() && n.learner.commit >= n.locality.setting.Members.Instance+n.alpha()
 }
 
 // fillToBoundary proposes no-ops for the instances that the old voters have left, in two
 // rounds: the first may need a waiver behind it.
 func (n *Node) fillToBoundary() {
-	if !n.changing() || len(n.proposer.backlog) > 0 || !n.Fits(len(noop)) {
+	if !n.changingVoters() || len(n.proposer.backlog) > 0 || !n.Fits(len(noop)) {
 		return
 	}
 	through := n.proposable()

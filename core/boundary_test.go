@@ -12,8 +12,10 @@ import (
 // untilChosen gives an order, and returns the master as soon as it has chosen the change.
 func (c *cluster) untilChosen(o Order) *host {
 	m := c.elect()
-	c.order(o, func() bool { return m.node.changing() || m.node.members.Joining != "" || m.node.inFlight(KindMembers) })
-	c.until("the change", 5*testLease, m.node.changing)
+	c.order(o, func() bool {
+		return m.node.changingVoters() || m.node.members.Joining != "" || m.node.kindInFlight(KindMembers)
+	})
+	c.until("the change", 5*testLease, m.node.changingVoters)
 	return m
 }
 
@@ -151,7 +153,7 @@ func randomChanges(t *testing.T, r *rand.Rand) {
 	}
 	for range 15 {
 		c.order(orderOf(Verb(1+r.IntN(5)), anyHost().name(), anyHost().name()), func() bool {
-			if h := anyHost(); r.IntN(3000) == 0 || h.node.changing() && r.IntN(100) == 0 {
+			if h := anyHost(); r.IntN(3000) == 0 || h.node.changingVoters() && r.IntN(100) == 0 {
 				c.start(h)
 			}
 			if m := c.master(); m != nil && m.node.FreeSlots() > 0 && r.IntN(100) == 0 {

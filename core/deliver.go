@@ -159,11 +159,11 @@ func (n *Node) fitsRoleAndBallot(env *Envelope) bool {
 			return false // late answers to an earlier role are normal
 		}
 	}
-	owner, mine := ballotOf(env.Msg)
+	b, mine := ballotOf(env.Msg)
 	switch {
-	case owner.IsZero():
+	case b.IsZero():
 		return true
-	case mine && owner.Member != n.identity.member, !mine && owner.Member != n.senderID(env):
+	case mine && b.Member != n.identity.member, !mine && b.Member != n.senderID(env):
 		n.countRefusal("ballot of somebody else")
 		return false
 	default:
@@ -262,7 +262,7 @@ func (n *Node) envelope(to Seat, msg Message) Envelope {
 // of a later epoch may well be another disk than this node has on record.
 func (n *Node) addressee(to Seat, msg Message) Incarnation {
 	switch v := n.voter(to); {
-	case msg == nil || msg.Kind() == KindIdentity || n.ahead(to) && learns(msg):
+	case msg == nil || msg.Kind() == KindIdentity || n.ahead(to) && isCatchUpRequest(msg):
 	case v != nil && !v.Incarnation.IsZero():
 		return v.Incarnation
 	case msg.Kind() == KindProbe:
@@ -271,8 +271,8 @@ func (n *Node) addressee(to Seat, msg Message) Incarnation {
 	return n.learner.peers[to].incarnation
 }
 
-// learns reports whether a message is one by which a node catches up.
-func learns(msg Message) bool {
+// isCatchUpRequest reports whether a message is one by which a node catches up.
+func isCatchUpRequest(msg Message) bool {
 	return msg.Kind() == KindFetch || msg.Kind() == KindSnapshotFetch || msg.Kind() == KindReport
 }
 

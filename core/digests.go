@@ -319,7 +319,7 @@ func (n *Node) endDoubtIfAlone() {
 func (n *Node) agreedDigests() (out []Digest) {
 	for _, kept := range n.digests.kept {
 		for k, count := len(kept)-1, 0; k >= 0 && count < sentDigests; k-- {
-			if n.electorate().Met(kept[k].agree) {
+			if n.electionQuorum().Met(kept[k].agree) {
 				out, count = append(out, kept[k].Digest), count+1
 			}
 		}
@@ -350,7 +350,7 @@ func (n *Node) digestAgrees(digests []Digest) (agrees bool) {
 			if own.Sum != m.Sum {
 				return false
 			}
-			agrees = agrees || m.Kind == DigestContent && n.electorate().Met(own.agree)
+			agrees = agrees || m.Kind == DigestContent && n.electionQuorum().Met(own.agree)
 		}
 	}
 	return agrees
@@ -363,7 +363,7 @@ const maxDoubtFreezes = 6
 // there would be no further digest to end the doubt. Followers compare only with the master, so in
 // the end it steps down: another master may hear more of them.
 func (n *Node) tickDoubt() {
-	if n.digests.verdict != VerdictUnverified || n.now < n.digests.freezeAt || n.learner.commit < n.proposer.barrier || len(n.proposer.inFlight) > 0 || n.changing() {
+	if n.digests.verdict != VerdictUnverified || n.now < n.digests.freezeAt || n.learner.commit < n.proposer.barrier || len(n.proposer.inFlight) > 0 || n.changingVoters() {
 		return
 	}
 	if n.digests.freezes++; n.digests.freezes > maxDoubtFreezes && !n.onlyElectable() {

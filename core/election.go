@@ -140,7 +140,7 @@ func (n *Node) startPreVote() {
 	n.election.preVoteBallot = n.nextBallot()
 	n.election.granted = SeatSet(0).With(n.cfg.Self)
 	n.election.deadline = n.now.Add(n.cfg.LeasePeriod/4 + n.jitter())
-	if n.electorate().Met(n.election.granted) {
+	if n.electionQuorum().Met(n.election.granted) {
 		n.startCandidacy()
 		return
 	}
@@ -157,7 +157,7 @@ func (n *Node) onPreVoteGranted(from Seat, m *PreVoteGranted) {
 		return
 	}
 	n.election.granted = n.election.granted.With(from)
-	if n.electorate().Met(n.election.granted) {
+	if n.electionQuorum().Met(n.election.granted) {
 		n.startCandidacy()
 	}
 }
@@ -182,7 +182,7 @@ func (n *Node) startCandidacy() {
 	n.proposer.role, n.proposer.ballot = RoleCandidate, b
 	if n.cfg.Preferred.Has(n.cfg.Self) {
 		n.election.readiness.readySince = Never
-		n.election.readiness.failedTerms++
+		n.election.readiness.failedBallots++
 	}
 	n.election.from = n.learner.commit + 1
 	n.election.deadline = n.now.Add(n.cfg.LeasePeriod/2<<min(n.election.failedElections, maxTimeoutDoublings) + n.jitter())
@@ -252,7 +252,7 @@ func (n *Node) addPromise(seat Seat, entries []Entry) {
 	}
 	n.election.promises = append(n.election.promises, receivedPromise{seat, entries})
 	n.election.granted = n.election.granted.With(seat)
-	if n.electorate().Met(n.election.granted) {
+	if n.electionQuorum().Met(n.election.granted) {
 		n.becomeMaster()
 	}
 }

@@ -246,7 +246,7 @@ func (n *Node) codeIdentity(c *coder) {
 	word(c, &n.identity.bootstrapWithout)
 	word(c, &n.identity.answered)
 	c.bool(&n.identity.joins)
-	n.identity.electorate = Majority(n.identity.voters)
+	n.identity.electionQuorum = Majority(n.identity.voters)
 }
 
 func (n *Node) codeLocality(c *coder) {
@@ -303,7 +303,7 @@ func (n *Node) codeElection(c *coder) {
 	word(c, &n.election.highestRound)
 	c.bool(&n.election.campaignWhenCaughtUp)
 	c.bool(&n.election.readiness.declined)
-	word(c, &n.election.readiness.failedTerms)
+	word(c, &n.election.readiness.failedBallots)
 	c.ballot(&n.release.ballot)
 	c.instance(&n.release.commit)
 	word(c, &n.release.successor)
@@ -323,7 +323,7 @@ func (n *Node) codeLog(c *coder) {
 
 func (n *Node) codeTimers(c *coder) {
 	word(c, &n.rng.state)
-	for _, t := range []*Time{&n.now, &n.identity.probeAt, &n.proposer.noticeAt, &n.proposer.carriedUntil, &n.proposer.bump.dueAt,
+	for _, t := range []*Time{&n.now, &n.identity.probeAt, &n.proposer.commitNoticeAt, &n.proposer.carriedUntil, &n.proposer.bump.dueAt,
 		&n.learner.fetchDeadline, &n.election.campaignAt, &n.election.abstainUntil, &n.election.retryAt, &n.election.deadline,
 		&n.election.readiness.readySince, &n.election.lagBackoff.until, &n.learner.lag.since,
 		&n.proposer.handOver.deadline, &n.proposer.handOver.heartbeatAt, &n.proposer.handOver.notBefore, &n.release.resendAt, &n.release.until,

@@ -16,8 +16,8 @@ type identity struct {
 	voters      SeatSet  // of the configuration in force, vacant seats included
 	otherVoters []Seat   // the voters that can be spoken to, without this node
 
-	electorate Quorum
-	joins      bool // it started with a store and without a log
+	electionQuorum Quorum
+	joins          bool // it started with a store and without a log
 
 	// Until it is durable, what this node adopted is not acted on.
 	pending         *Genesis

@@ -43,10 +43,10 @@ func margin(period time.Duration) time.Duration {
 	return 2 * Drift(period)
 }
 
-// start begins the restart quarantine: what this node granted before its restart
+// startQuarantine begins the restart quarantine: what this node granted before its restart
 // it has forgotten, but it granted in no ballot above the one durably promised,
 // and never for longer than the longest period on disk.
-func (l *lease) start(now Time, r Restored) {
+func (l *lease) startQuarantine(now Time, r Restored) {
 	l.longestPeriod = r.LongestLease
 	l.heartbeatAt, l.stepDownAt = Never, Never
 	if l.longestPeriod > 0 {
@@ -108,7 +108,7 @@ func (n *Node) heartbeat() {
 	if others > 0 { // it leaves first: what a new master proposes again may take most of a lease period
 		n.effects.Send = append(slices.Clone(n.effects.Send[others:]), n.effects.Send[:others]...)
 	}
-	n.proposer.noticeAt = Never
+	n.proposer.commitNoticeAt = Never
 	n.extendLease()
 }
 
@@ -203,7 +203,7 @@ func (n *Node) extendLease() {
 			grants = grants.With(n.cfg.Self)
 		}
 		end := r.sentAt.Add(n.cfg.LeasePeriod)
-		if r.round != 0 && end > n.lease.end && n.electorate().Met(grants) {
+		if r.round != 0 && end > n.lease.end && n.electionQuorum().Met(grants) {
 			n.lease.end, n.lease.stepDownAt = end, max(end, n.lease.stepDownAt)
 			n.trace(Event{Action: ActHold, Ballot: n.proposer.ballot, Round: r.round})
 		}

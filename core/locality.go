@@ -72,7 +72,7 @@ func (n *Node) updateQuorum() {
 // waiver.
 func (n *Node) quorum() Quorum {
 	if n.pastUpdates() {
-		return n.electorate()
+		return n.electionQuorum()
 	}
 	if n.locality.lastWaiver <= n.learner.commit {
 		return n.locality.quorum
@@ -96,7 +96,7 @@ func (n *Node) Awaited() (datacentres []string) {
 		return nil
 	}
 	oldest, quorum := &n.proposer.inFlight[0], n.quorum()
-	if n.now < oldest.proposedAt.Add(n.cfg.LeasePeriod/4) || !n.electorate().Met(oldest.votes) {
+	if n.now < oldest.proposedAt.Add(n.cfg.LeasePeriod/4) || !n.electionQuorum().Met(oldest.votes) {
 		return nil
 	}
 	for _, dc := range n.members.Datacentres() {
@@ -110,7 +110,7 @@ func (n *Node) Awaited() (datacentres []string) {
 // waiverCounts says whether a waiver with these votes loosens the rule for the
 // instances before it.
 func (n *Node) waiverCounts(votes SeatSet) bool {
-	return n.electorate().Met(votes)
+	return n.electionQuorum().Met(votes)
 }
 
 // noteChosen takes in what instance i holds for good: a waiver, a version or a membership counts from
@@ -197,7 +197,7 @@ func (n *Node) waiveRefused(in Waive) Outcome {
 		return refused("no voter is in datacentre %q; there are %s", in.Datacentre, strings.Join(n.members.Datacentres(), " "))
 	case n.proposer.role != RoleMaster:
 		return notMaster
-	case n.pastUpdates() || !in.Waived && (n.changing() || n.inFlight(KindMembers)): // a majority alone might choose it
+	case n.pastUpdates() || !in.Waived && (n.changingVoters() || n.kindInFlight(KindMembers)): // a majority alone might choose it
 		return votersChanging
 	default:
 		return done

@@ -51,7 +51,7 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	n.log.restore(r)
 	n.proposer.role = n.restingRole()
 	n.proposer.master = NoSeat
-	n.lease.start(now, r)
+	n.lease.startQuarantine(now, r)
 	n.election.clear()
 	n.election.readiness.readySince = Never
 	n.election.retryInterval = cfg.LeasePeriod / 10
@@ -97,7 +97,7 @@ func (n *Node) Step(now Time, in Input) *Effects {
 	case BootstrapWithout:
 		n.onBootstrapWithout(in.Names)
 	default:
-		n.onAdmin(in)
+		n.onRareInput(in)
 	}
 	n.followMembership()
 	n.onTimers()
@@ -105,9 +105,9 @@ func (n *Node) Step(now Time, in Input) *Effects {
 	return &n.effects
 }
 
-// onAdmin takes the inputs that are rare: of operators, and about the state
+// onRareInput takes the inputs that are rare: of operators, and about the state
 // machine as a whole.
-func (n *Node) onAdmin(in Input) {
+func (n *Node) onRareInput(in Input) {
 	switch in := in.(type) {
 	case HandOver:
 		n.onHandOver(in)

@@ -69,7 +69,7 @@ func (n *Node) advanceOrder(o Order) Outcome {
 		return pending(reasonAwaited(awaited[0]))
 	case len(awaited) > 0:
 		return refusedFor(reasonAwaited(awaited[0]))
-	case n.changing() || n.inFlight(KindMembers):
+	case n.changingVoters() || n.kindInFlight(KindMembers):
 		return pending("a change is being written to the log")
 	case n.now >= n.LeaseEnd():
 		return pending("the master doesn't serve yet")
@@ -235,7 +235,7 @@ func (n *Node) whyUnviable(c Change, up SeatSet) string {
 		return fmt.Sprintf("%s is the last voter: arakoon member replace %[1]s NEW moves the cluster to another node", c.Removed)
 	case len(after.Voters) > max(MaxVoters, len(n.members.Voters)):
 		return fmt.Sprintf("a cluster has at most %d voters: arakoon member replace, or arakoon member add --learner", MaxVoters)
-	case !n.electorate().Met(up):
+	case !n.electionQuorum().Met(up):
 		return fmt.Sprintf("no live quorum: no answer from %s. Bring them back; arakoon status shows what they lack", strings.Join(down, ", "))
 	case 2*len(live) <= len(after.Voters):
 		return fmt.Sprintf("no live quorum would be left: %d of %d voters, with %s down or behind. Bring that back, or first arakoon member remove %s",

@@ -51,13 +51,13 @@ type readiness struct {
 	// declined says that an operator took mastership from this node. Even if preferred, it doesn't
 	// ask for it until it has led again or is restarted.
 	declined bool
-	// failedTerms counts the ballots of a preferred node since it last got something chosen. One
+	// failedBallots counts the ballots of a preferred node since it last got something chosen. One
 	// whose large messages don't pass would else take mastership again and again, each time
 	// from a master that does its work.
-	failedTerms int
+	failedBallots int
 }
 
-// maxPreferredBackoff is how often failedTerms doubles the wait of a preferred node.
+// maxPreferredBackoff is how often failedBallots doubles the wait of a preferred node.
 const maxPreferredBackoff = 6
 
 // updateReadiness reports, at a heartbeat, whether this node could take over: it may lead, and holds
@@ -80,7 +80,7 @@ func (n *Node) wantsToLead() bool {
 	if !n.cfg.Preferred.Has(n.cfg.Self) || r.declined || r.readySince == Never {
 		return false
 	}
-	return n.now >= r.readySince.Add(n.cfg.stableFor()<<min(r.failedTerms, maxPreferredBackoff))
+	return n.now >= r.readySince.Add(n.cfg.stableFor()<<min(r.failedBallots, maxPreferredBackoff))
 }
 
 // handOverToPreferred is the master's answer to a preferred node that wants to lead. A preferred

@@ -156,7 +156,7 @@ func TestWantsToLead_WaitsLongerAfterFailedTerms(t *testing.T) {
 	s := preferred(t)
 	s.n.cfg.StableFor = testLease
 	wait := func(vain int) time.Duration {
-		s.n.election.readiness = readiness{readySince: Never, failedTerms: vain}
+		s.n.election.readiness = readiness{readySince: Never, failedBallots: vain}
 		s.beat(testLease/5, 0)
 		from := s.now
 		for !s.beat(testLease/5, 0) {
@@ -168,10 +168,10 @@ func TestWantsToLead_WaitsLongerAfterFailedTerms(t *testing.T) {
 	}
 	require.Equal(t, testLease<<maxPreferredBackoff, wait(99))
 	s.lead()
-	require.Equal(t, 100, s.n.election.readiness.failedTerms)
+	require.Equal(t, 100, s.n.election.readiness.failedBallots)
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: s.n.Last()})
-	require.Zero(t, s.n.election.readiness.failedTerms)
+	require.Zero(t, s.n.election.readiness.failedBallots)
 }
 
 func TestWantsToLead_HavingLedItStartsAnew(t *testing.T) {
@@ -179,5 +179,5 @@ func TestWantsToLead_HavingLedItStartsAnew(t *testing.T) {
 	s.beat(testLease/5, 0)
 	s.n.election.readiness.declined = true // dropped by hand
 	s.lead()
-	require.Equal(t, readiness{readySince: Never, failedTerms: 1}, s.n.election.readiness)
+	require.Equal(t, readiness{readySince: Never, failedBallots: 1}, s.n.election.readiness)
 }

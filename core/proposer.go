@@ -15,8 +15,8 @@ type proposer struct {
 	inFlight []proposal // inFlight[k] is instance commit+1+k in ballot
 	backlog  []Entry    // still to be proposed: what promises reported, then the barrier
 	pace     pace
-	// noticeAt is when the commit index goes out alone if nothing carries it.
-	noticeAt Time
+	// commitNoticeAt is when the commit index goes out alone if nothing carries it.
+	commitNoticeAt Time
 
 	// carried are proposals of a ballot that this node left to campaign in a higher one. Their
 	// clients wait for the new barrier, or until carriedUntil (stepdown.go).
@@ -61,7 +61,7 @@ func (n *Node) FreeSlots() int {
 
 // admitsValues reports whether this node is a master that takes new values at all.
 func (n *Node) admitsValues() bool {
-	return n.proposer.role == RoleMaster && n.learner.commit >= n.proposer.barrier && !n.proposer.handOver.active && !n.changing() && n.trusted()
+	return n.proposer.role == RoleMaster && n.learner.commit >= n.proposer.barrier && !n.proposer.handOver.active && !n.changingVoters() && n.trusted()
 }
 
 // nextInstance is the one that a master proposes next.
@@ -69,8 +69,8 @@ func (n *Node) nextInstance() Instance {
 	return n.learner.commit + Instance(len(n.proposer.inFlight)) + 1
 }
 
-// inFlight reports whether a master has proposed a value of a kind that is not chosen yet.
-func (n *Node) inFlight(kind byte) bool {
+// kindInFlight reports whether a master has proposed a value of a kind that is not chosen yet.
+func (n *Node) kindInFlight(kind byte) bool {
 	return slices.ContainsFunc(n.acceptor.accepted[:len(n.proposer.inFlight)], func(e acceptedEntry) bool { return e.value.Kind() == kind })
 }
 
@@ -88,7 +88,7 @@ func (n *Node) onPropose(in Propose) {
 	}
 	i := n.proposeNext(in.Value, in.RequestID)
 	n.broadcast(&Accept{B: n.proposer.ballot, First: n.proposer.first, Commit: n.learner.commit, From: i, Values: []Value{in.Value}})
-	n.proposer.noticeAt = Never
+	n.proposer.commitNoticeAt = Never
 }
 
 // proposeNext accepts v for the next instance on this node; the caller sends it.
@@ -124,7 +124,7 @@ func (n *Node) proposeFreeze() {
 func (n *Node) proposeControl(v Value) {
 	i := n.proposeNext(v, 0)
 	n.broadcast(&Accept{B: n.proposer.ballot, First: n.proposer.first, Commit: n.learner.commit, From: i, Values: []Value{v}})
-	n.proposer.noticeAt = Never
+	n.proposer.commitNoticeAt = Never
 }
 
 // becomeMaster starts ballot's work once a quorum has promised it (spec:
@@ -138,8 +138,8 @@ func (n *Node) becomeMaster() {
 	n.proposer.backlog = append(reported, Entry{Value: BarrierValue(n.proposer.ballot)})
 	n.proposer.pace, n.proposer.admissions = pace{}, admissions{since: n.now, freezeAt: n.now, due: true}
 	n.proposer.progress, n.proposer.handOver = make([]progress, len(n.cfg.Seats)), handOver{}
-	n.election.readiness = readiness{readySince: Never, failedTerms: n.election.readiness.failedTerms}
-	n.proposer.noticeAt, n.digests.freezes = Never, 0
+	n.election.readiness = readiness{readySince: Never, failedBallots: n.election.readiness.failedBallots}
+	n.proposer.commitNoticeAt, n.digests.freezes = Never, 0
 	n.lease.begin(n.now, n.stallTimeout())
 	n.trace(Event{Action: ActMaster, Ballot: n.proposer.ballot, Instance: n.proposer.barrier, Quorum: n.election.granted})
 	n.election.clear() // its promises hold values, for which a master has no more use
@@ -164,7 +164,7 @@ func (n *Node) proposeBacklog() {
 func (n *Node) sendProposed(from Instance, values []Value) {
 	if len(values) > 0 {
 		n.broadcast(&Accept{B: n.proposer.ballot, First: n.proposer.first, Commit: n.learner.commit, From: from, Values: values})
-		n.proposer.noticeAt = Never
+		n.proposer.commitNoticeAt = Never
 	}
 }
 
@@ -229,9 +229,9 @@ func (n *Node) advanceCommit() {
 	if !moved {
 		return
 	}
-	n.election.readiness.failedTerms = 0
-	if n.proposer.noticeAt == Never {
-		n.proposer.noticeAt = n.now.Add(CommitNotice)
+	n.election.readiness.failedBallots = 0
+	if n.proposer.commitNoticeAt == Never {
+		n.proposer.commitNoticeAt = n.now.Add(CommitNotice)
 	}
 	n.answerChosenWaivers()
 	n.proposeBacklog()
@@ -239,7 +239,7 @@ func (n *Node) advanceCommit() {
 
 // sendCommitNotice sends the commit index alone when nothing has carried it.
 func (n *Node) sendCommitNotice() {
-	n.proposer.noticeAt = Never
+	n.proposer.commitNoticeAt = Never
 	n.broadcast(&Accept{B: n.proposer.ballot, First: n.proposer.first, Commit: n.learner.commit, From: n.learner.commit + 1})
 }
 
@@ -290,7 +290,7 @@ func (n *Node) leaveBallot() {
 		n.proposer.master = NoSeat
 	}
 	n.proposer.inFlight, n.proposer.backlog = n.proposer.inFlight[:0], nil
-	n.proposer.first, n.proposer.barrier, n.proposer.noticeAt = 0, 0, Never
+	n.proposer.first, n.proposer.barrier, n.proposer.commitNoticeAt = 0, 0, Never
 	n.proposer.bump, n.proposer.admissions = ballotBump{}, admissions{}
 	n.endHandOver("this node stopped leading before it could hand over")
 	n.proposer.progress, n.proposer.handOver = nil, handOver{}
@@ -311,6 +311,6 @@ func (n *Node) failCarried() {
 	n.proposer.carried = n.proposer.carried[:0]
 }
 
-// electorate is the rule by which a ballot is elected and a lease granted; quorum
+// electionQuorum is the rule by which a ballot is elected and a lease granted; quorum
 // (locality.go) the one by which an instance is chosen.
-func (n *Node) electorate() Quorum { return n.identity.electorate }
+func (n *Node) electionQuorum() Quorum { return n.identity.electionQuorum }

@@ -73,13 +73,13 @@ func CheckIntersect(a, b Quorum) error {
 func (g *Genesis) checkQuorums(voters SeatSet) error {
 	m := g.Membership()
 	seatOf := func(name string) Seat { return g.Voters[slices.Index(namesOf(m.Voters), name)].Seat }
-	electorate := Majority(voters)
+	elections := Majority(voters)
 	for _, updates := range []Quorum{
 		m.updateQuorum(g.Rule, nil, seatOf),
 		m.updateQuorum(g.Rule, m.Datacentres(), seatOf),
-		electorate, // leases
+		elections, // leases
 	} {
-		if err := CheckIntersect(electorate, updates); err != nil {
+		if err := CheckIntersect(elections, updates); err != nil {
 			return err
 		}
 	}

@@ -95,7 +95,7 @@ func (n *Node) seatMembers() {
 	for _, l := range n.members.Learners {
 		n.meet(l.Name)
 	}
-	n.identity.electorate = Majority(n.identity.voters)
+	n.identity.electionQuorum = Majority(n.identity.voters)
 	n.updateQuorum()
 	n.effects.PeersChanged = true
 }

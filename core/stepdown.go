@@ -127,7 +127,7 @@ func (n *Node) tickMaster() {
 		n.proposer.admissions.due = true
 	}
 	n.tickAdmissions()
-	if n.now >= n.proposer.noticeAt {
+	if n.now >= n.proposer.commitNoticeAt {
 		n.sendCommitNotice()
 	}
 }
@@ -155,7 +155,7 @@ func (n *Node) stallTimeout() time.Duration {
 }
 
 func (n *Node) masterWake() Time {
-	wake := min(n.lease.heartbeatAt, n.proposer.noticeAt, n.lease.stepDownAt, n.stallWake(), n.bumpWake())
+	wake := min(n.lease.heartbeatAt, n.proposer.commitNoticeAt, n.lease.stepDownAt, n.stallWake(), n.bumpWake())
 	if n.proposer.handOver.active {
 		wake = min(wake, n.proposer.handOver.deadline, n.proposer.handOver.heartbeatAt)
 	}
@@ -224,7 +224,7 @@ func (n *Node) stepDownForLagging() bool {
 			lagging = lagging.With(seat)
 		}
 	}
-	if n.now < n.election.lagBackoff.until || lagging&n.electable() == 0 || !n.electorate().Met(lagging) {
+	if n.now < n.election.lagBackoff.until || lagging&n.electable() == 0 || !n.electionQuorum().Met(lagging) {
 		return false
 	}
 	backoff := &n.election.lagBackoff

@@ -110,7 +110,7 @@ func (n *Node) heardVersion(env *Envelope) {
 // no vote any more. A learner that is heard of holds it back too.
 func (n *Node) raiseVersion() {
 	now, _ := n.Version()
-	if n.cfg.speaks() <= now || n.FreeSlots() == 0 || n.inFlight(KindVersion) {
+	if n.cfg.speaks() <= now || n.FreeSlots() == 0 || n.kindInFlight(KindVersion) {
 		return
 	}
 	all := n.cfg.speaks()

@@ -87,7 +87,7 @@ func (l *loop) run() error {
 		}
 		now := l.now()
 		l.lastTurn.Store(int64(now))
-		l.feed(&in, now)
+		l.passInputs(&in, now)
 		in.reset()
 		l.sampleStore(now)
 		out := l.r.Flush(now)
@@ -97,7 +97,7 @@ func (l *loop) run() error {
 			return out.Fatal
 		}
 		l.carryOut(out)
-		l.wait(now, l.publishDue(now, out.Wake))
+		l.wait(now, l.publishIfDue(now, out.Wake))
 	}
 }
 
@@ -110,9 +110,9 @@ func (l *loop) leadsSince(now core.Time) core.Time {
 	return min(l.leadingSince, now)
 }
 
-// feed gives the inputs to the Replica. Finished jobs come first, so that messages meet the newest
+// passInputs gives the inputs to the Replica. Finished jobs come first, so that messages meet the newest
 // durable and applied state. Clients' calls come last, so that they form one batch.
-func (l *loop) feed(in *inputs, now core.Time) {
+func (l *loop) passInputs(in *inputs, now core.Time) {
 	l.finishJobs(in, now)
 	for i := range in.messages {
 		if l.directory.Seats[in.messages[i].From].Name == in.senders[i] { // else the seat went to another node meanwhile
@@ -198,9 +198,9 @@ func (l *loop) finishLastJobs() {
 	l.finishJobs(&in, core.Time(l.lastTurn.Load()))
 }
 
-// publishDue publishes a status at most every statusEvery, and returns when the
+// publishIfDue publishes a status at most every statusEvery, and returns when the
 // loop has to turn at the latest: at wake, or when what it has not published is due.
-func (l *loop) publishDue(now, wake core.Time) core.Time {
+func (l *loop) publishIfDue(now, wake core.Time) core.Time {
 	due := l.statusAt.Add(statusEvery)
 	if now < due {
 		return min(wake, due)

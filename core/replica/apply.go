@@ -78,10 +78,10 @@ func (r *Replica) startApply() {
 		return
 	}
 	read := r.log.NextRead(a.applied+1, a.commit, maxBytes)
-	r.startJob(JobRead, read.Run, func(now core.Time) { r.finishReplayRead(now, read) })
+	r.startJob(JobRead, read.Run, func(now core.Time) { r.finishApplyRead(now, read) })
 }
 
-func (r *Replica) finishReplayRead(now core.Time, read *tlog.ReadJob) {
+func (r *Replica) finishApplyRead(now core.Time, read *tlog.ReadJob) {
 	entries, err := r.log.FinishRead(read)
 	if err != nil {
 		r.applier.busy = false

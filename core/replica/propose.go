@@ -211,9 +211,9 @@ func (r *Replica) nextProposal(k, bytes int) (*proposal, core.Value) {
 	return &proposal{Proposed: core.Proposed{RequestID: r.proposals.lastID}, tags: tags}, r.node.Batch(updates)
 }
 
-// failUnlessMaster refuses the queued updates and linearizable reads once the node accepts no
+// failUnlessAccepting refuses the queued updates and linearizable reads once the node accepts no
 // more requests. None of them was proposed, so clients can safely send them elsewhere.
-func (r *Replica) failUnlessMaster() {
+func (r *Replica) failUnlessAccepting() {
 	if r.node.AcceptsRequests() {
 		return
 	}

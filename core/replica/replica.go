@@ -110,7 +110,7 @@ func (r *Replica) Flush(now core.Time) *Output {
 	r.failLateProposals(now)
 	r.proposeFreeze(now)
 	r.tick(now)
-	r.failUnlessMaster() // after all steps that may end mastership
+	r.failUnlessAccepting() // after all steps that may end mastership
 	r.ensureView()
 	r.answerReads(now)
 	r.failLateReads(now)

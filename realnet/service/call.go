@@ -16,7 +16,7 @@ type Call struct {
 	Update     []byte // encoded, until it is answered; nil: a run of reads that waits for a view
 	size       int    // of the update, in bytes
 	cost       int    // charged to the fair queue until the answer
-	refusal    error  // of an update that may never be executed
+	admitErr   error  // of an update that may never be executed
 	dirty      bool   // of reads: any view of this node will do, no lease is needed
 	session    *session
 	op         wire.Op
@@ -45,7 +45,7 @@ func (c *Call) HandTo(r *replica.Replica) {
 	case c.Update == nil:
 		r.Read(c)
 	default:
-		r.Submit(replica.Request{Update: c.Update, Err: c.refusal, Tag: c})
+		r.Submit(replica.Request{Update: c.Update, Err: c.admitErr, Tag: c})
 	}
 }
 
@@ -58,7 +58,7 @@ func (c *Call) cancelled() bool {
 	defer s.mu.Unlock()
 	void := c.Update != nil && s.pipeline.Void(c.position)
 	if void {
-		s.service.updates.leave(c.cost)
+		s.service.fairQueue.leave(c.cost)
 	}
 	return void
 }
@@ -149,7 +149,7 @@ func (s *session) settleLocked(c *Call, a replica.Answer) {
 	switch {
 	case c.Update != nil:
 		c.size, c.Update = len(c.Update), nil // it may wait long for those before it
-		s.service.updates.leave(c.cost)
+		s.service.fairQueue.leave(c.cost)
 		s.pipeline.Settle(c.position, c.pending() == nil && c.result().Code.Closes())
 		if s.dead {
 			c.drop()

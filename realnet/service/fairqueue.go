@@ -114,7 +114,7 @@ func (q *fairQueue) withdraw(t *waiter) bool {
 // enterLarge waits for a large request's turn before the request is decoded, because decoding
 // multiplies its memory.
 func (s *session) enterLarge(request []byte) bool {
-	if !s.submitUpdates() || !s.serveReads() || !s.flush() {
+	if !s.submitUpdates() || !s.serveReads() || !s.flushReplies() {
 		return false
 	}
 	if !wire.IsUpdate(request) {
@@ -126,7 +126,7 @@ func (s *session) enterLarge(request []byte) bool {
 	}
 	s.largeReceived.Store(true)
 	cost := maxCost(request)
-	if s.service.updates.enter(s, cost) != nil {
+	if s.service.fairQueue.enter(s, cost) != nil {
 		return s.fail(command.CodeMaxConnections, MsgBusy)
 	}
 	s.largeCost = cost
@@ -141,7 +141,7 @@ func maxCost(request []byte) int { return len(request) + stepCost*wire.MaxSteps(
 // session is about to wait for its client.
 func (s *session) leaveLarge() {
 	if s.largeCost > 0 {
-		s.service.updates.leave(s.largeCost)
+		s.service.fairQueue.leave(s.largeCost)
 		s.largeCost = 0
 	}
 }
@@ -153,11 +153,11 @@ func (s *session) waitTurn(batch []*Call) error {
 		cost += c.cost
 	}
 	if s.largeCost > 0 { // enterLarge has waited for this batch already
-		s.service.updates.correctCost(s, cost)
+		s.service.fairQueue.correctCost(s, cost)
 		s.leaveLarge()
 		return nil
 	}
-	err := s.service.updates.enter(s, cost)
+	err := s.service.fairQueue.enter(s, cost)
 	if err != nil {
 		for _, c := range batch {
 			c.cost = 0

@@ -19,7 +19,7 @@ import (
 func TestFairQueue_SmallUpdatesGoFirst(t *testing.T) {
 	const large, small = 7 << 20, 300
 	v := &Service{}
-	q := &v.updates
+	q := &v.fairQueue
 	require.NoError(t, q.enter(newSession(v, nil), large), "it is larger than the bound, and alone")
 	for range 40 {
 		require.NotNil(t, q.join(newSession(v, nil), large))
@@ -37,7 +37,7 @@ func TestFairQueue_SmallUpdatesGoFirst(t *testing.T) {
 // A client that connects for each update could else keep all others waiting for ever.
 func TestFairQueue_LargeUpdatesDoNotStarve(t *testing.T) {
 	v := &Service{}
-	q := &v.updates
+	q := &v.fairQueue
 	require.NoError(t, q.enter(newSession(v, nil), maxCostInFlight))
 	much := q.join(newSession(v, nil), 10*maxCostInFlight)
 	for range 30 {
@@ -61,7 +61,7 @@ func requireCome(t *testing.T, turn *waiter) {
 
 func TestFairQueue_AClosedSessionLeavesTheQueue(t *testing.T) {
 	v := &Service{}
-	q := &v.updates
+	q := &v.fairQueue
 	require.NoError(t, q.enter(newSession(v, nil), maxCostInFlight))
 	gone := newSession(v, anyConn())
 	gone.kill()

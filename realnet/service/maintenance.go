@@ -122,7 +122,7 @@ func (s *session) collapse(keep int) bool {
 			return s.failWith(orderError(c.err))
 		case c.ended:
 			return true
-		case !s.flush():
+		case !s.flushReplies():
 			return false
 		}
 	}
@@ -162,7 +162,7 @@ func (s *session) backup() bool {
 	}
 	defer func() { _ = from.Close() }() // it was only read
 	s.replies = wire.AppendBackupSize(s.replies, size)
-	if !s.flush() {
+	if !s.flushReplies() {
 		return false
 	}
 	piece := make([]byte, writeChunk)

@@ -89,7 +89,7 @@ func (s *session) consume() bool {
 		s.leaveLarge()
 		s.leaveLargeRead()
 	}
-	return s.submitUpdates() && s.serveReads() && s.flush()
+	return s.submitUpdates() && s.serveReads() && s.flushReplies()
 }
 
 // fill reads more bytes into buf. It returns false at the end of input, or if the buffer can't grow.
@@ -224,7 +224,7 @@ func (s *session) protocolError(err error) bool {
 		return false
 	}
 	s.replies = append(s.replies, p.Answer...)
-	if s.flush() {
+	if s.flushReplies() {
 		s.closeGracefully()
 	}
 	return false

@@ -182,7 +182,7 @@ func (s *session) abandon(c *Call) {
 func (s *session) appendAnswer(op wire.Op, a command.Answer, writing func()) bool {
 	s.replies = wire.StreamAnswer(s.replies, op, a, func(b []byte) []byte {
 		writing()
-		if s.replies = b; !s.flush() {
+		if s.replies = b; !s.flushReplies() {
 			return nil
 		}
 		return s.replies[:0:cap(s.replies)]
@@ -191,5 +191,5 @@ func (s *session) appendAnswer(op wire.Op, a command.Answer, writing func()) boo
 		return s.replies != nil
 	}
 	writing()
-	return s.flush()
+	return s.flushReplies()
 }

@@ -32,7 +32,7 @@ func TestService_GivesViewsBackBeforeItWrites(t *testing.T) {
 	}
 	done := make(chan bool, 1)
 	go func() {
-		ok := s.appendAnswer(wire.OpRangeEntries, command.Answer{Entries: entries}, func() { released.Store(true) }) && s.flush()
+		ok := s.appendAnswer(wire.OpRangeEntries, command.Answer{Entries: entries}, func() { released.Store(true) }) && s.flushReplies()
 		_ = near.Close() // the reader below sees the end
 		done <- ok
 	}()

@@ -21,7 +21,7 @@ func (s *session) handle(r *wire.Request) bool {
 	case s.forOperators && (r.Update != nil || r.Query != nil):
 		return s.fail(command.CodeMaxConnections, wire.MsgTooMany)
 	case r.Update != nil:
-		return s.serveReads() && s.flush() && s.queueUpdate(r)
+		return s.serveReads() && s.flushReplies() && s.queueUpdate(r)
 	case r.Query != nil:
 		s.reads = append(s.reads, *r)
 		return s.submitUpdates() && (len(s.reads) < maxReadBatch || s.serveReads())
@@ -36,9 +36,9 @@ func (s *session) queueUpdate(r *wire.Request) bool {
 	if err := s.service.cfg.Functions.Check(r.Update); err != nil {
 		return s.failWith(err)
 	}
-	limit := command.DefaultLimits().Check(r.Update)
-	if code := codeOf(limit); code == command.CodeUnknownFailure {
-		return s.failWith(limit)
+	limitErr := command.DefaultLimits().Check(r.Update)
+	if code := codeOf(limitErr); code == command.CodeUnknownFailure {
+		return s.failWith(limitErr)
 	}
 	if s.service.cfg.ReadOnly {
 		return s.fail(command.CodeReadOnly, s.service.cfg.Name)
@@ -46,13 +46,13 @@ func (s *session) queueUpdate(r *wire.Request) bool {
 	if name, ok := s.service.checkMaster(); !ok {
 		return s.fail(command.CodeNotMaster, name)
 	}
-	if limit != nil {
-		return s.failWith(limit)
+	if limitErr != nil {
+		return s.failWith(limitErr)
 	}
 	c := &Call{Update: command.Encode(r.Update), session: s, op: r.Op, valueBytes: valueBytes(r.Update), receivedAt: time.Now(), mayClose: command.MayClose(r.Update)}
 	c.cost = len(c.Update) + stepCost*(1+command.Steps(r.Update))
 	r.Update = nil // decoded it takes much more, and what follows may wait
-	c.refusal = s.service.backend.Admit(c.Update)
+	c.admitErr = s.service.backend.Admit(c.Update)
 	if !s.canQueue(len(c.Update)) && (!s.submitUpdates() || !s.wait(func() bool { return s.canQueueLocked(len(c.Update)) })) {
 		return false
 	}

@@ -45,7 +45,7 @@ type Service struct {
 	answerBudget  *budget // for answers that are being read and written
 	long          longReads
 	backlogBudget *budget // for answers to updates that wait for those before them
-	updates       fairQueue
+	fairQueue     fairQueue
 	started       time.Time
 
 	slots         *guard.Admission // of all clients

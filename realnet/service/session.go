@@ -150,15 +150,15 @@ func (s *session) fail(code command.Code, message string) bool {
 	if !code.Closes() {
 		return true
 	}
-	if s.flush() {
+	if s.flushReplies() {
 		s.closeGracefully()
 	}
 	return false
 }
 
-// flush writes s.replies. It can't interleave with the writer, because replies are only added after
+// flushReplies writes s.replies. It can't interleave with the writer, because replies are only added after
 // waitIdle.
-func (s *session) flush() bool {
+func (s *session) flushReplies() bool {
 	if len(s.replies) == 0 {
 		return true
 	}

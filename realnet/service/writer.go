@@ -79,7 +79,7 @@ func (s *session) writeAnswers(buf []byte, batch []*Call) ([]byte, error) {
 		return b[:0]
 	}
 	for i, c := range batch {
-		r, taken := s.complete(c)
+		r, taken := s.loadResult(c)
 		s.counters.update(c.op, c.valueBytes, r, time.Since(c.receivedAt))
 		if buf = wire.StreamResult(buf, c.op, r, flush); len(buf) >= keepBuffer {
 			buf = flush(buf)
@@ -97,9 +97,9 @@ func (s *session) writeAnswers(buf []byte, batch []*Call) ([]byte, error) {
 	return flush(buf), err
 }
 
-// complete returns a call's result, reading its value from the store if necessary, and the bytes that
+// loadResult returns a call's result, reading its value from the store if necessary, and the bytes that
 // it has reserved in answerBudget for that.
-func (s *session) complete(c *Call) (r command.Result, taken int) {
+func (s *session) loadResult(c *Call) (r command.Result, taken int) {
 	p := c.pending()
 	if p == nil {
 		r = c.result()
