@@ -138,8 +138,8 @@ func (n *Node) fromVoter(env *Envelope) bool {
 }
 
 // expects says in which roles a message to a proposer means anything; messages
-// to acceptors and learners mean the same in every role of a member. A cell
-// that is missing is "ignored", with a count.
+// to acceptors and learners mean the same in every role of a member. In any
+// other role a listed message is dropped, and not counted as refused.
 var expects = map[MessageKind][]Role{
 	KindPreVoteGranted: {RoleAsking},
 	KindPromise:        {RoleCandidate},

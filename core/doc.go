@@ -10,12 +10,12 @@
 //
 // # The contract
 //
-// Step is the only door. It does no I/O, reads no clock, starts nothing, ranges
-// over no map in any way that shows, and never blocks. Bytes that entered are
+// Only Step changes a Node. It does no I/O, reads no clock, starts nothing, never
+// depends on the order of a map, and never blocks. Bytes passed to it are
 // immutable. Effects are valid until the next Step. Foreign input that is wrong
 // is counted and ignored; own state that is wrong panics, on the way out of each
-// Step. package core/replica carries Effects out, the same for the simulator and
-// for production.
+// Step. Package core/replica carries Effects out, the same for the simulator and
+// for production (package realnet). These two are the hosts.
 //
 // # Words
 //
@@ -26,7 +26,8 @@
 // master is the proposer whose ballot was promised; it serves reads while it
 // holds a lease and after its barrier, its own first control entry, is applied.
 // The voters change by entries of the log; an epoch is the instances that one set of
-// them decides, and a ballot belongs to one epoch.
+// them decides, and a ballot belongs to one epoch. A boundary is where the next epoch begins.
+// An update is a client's write. The genesis is the record that founded the cluster.
 //
 // For a reader that knows Raft:
 //
@@ -37,14 +38,19 @@
 //	RoleAsking               pre-candidate
 //	Prepare, Promise         RequestVote and its answer, which here carries the undecided entries
 //	Accept, Accepted         AppendEntries and its answer; entries are replaced, never truncated
-//	vote                     the acknowledgement of an entry
+//	vote                     the acknowledgement of an entry; Raft's vote is a promise here
+//	alpha                    the limit on entries in flight
 //	barrier                  a new leader's empty entry
 //	Fetch, Entries           catching up, which here the follower drives
+//	Heartbeat                an empty AppendEntries, which here also asks for the lease
 //	grant                    a follower's part of a leader lease
 //	hand-over                leadership transfer
 //	epoch                    the span of one configuration
 //	seat                     a peer's index, within one process
 //	incarnation, member id   node id: of one disk, and of its memory of promises
+//
+// Unlike in Raft, a candidate needs only the entries that its voters know to be chosen. It gets
+// the others from their promises, and proposes them again in its own ballot.
 //
 // # Reading order
 //
@@ -69,11 +75,17 @@
 //	logtracker, pace, rng           what is durable, how much is in flight, random numbers
 //	version                         clusters in which nodes run different builds
 //	codec, codec_snapshot, decode   how messages are encoded
-//	status, votes, trace            what a host may look at; spec actions
+//	status, votes, trace            what a host may look at; the roles; spec actions
 //	explorer, planted               not for servers: copies and fingerprints; builds with planted bugs
 //
-// A write goes through onPropose, a follower's onAccept, onAccepted and advanceCommit. An election
-// goes through tickFollower, startPreVote, startCandidacy, a voter's onPrepare, and becomeMaster.
+// A write goes through onPropose, a follower's onAccept, onAccepted and advanceCommit; the master's
+// own vote comes from onDurable. realnet/doc.go has the whole way, from socket to socket.
+//
+// When the master dies, onHeartbeat no longer puts off the election timeout, which ends shortly after
+// the last grant. The election goes through tickFollower, startPreVote, a voter's onPreVote,
+// startCandidacy, a voter's onPrepare, onPromise and becomeMaster. The new master proposes updates
+// once its barrier is chosen (FreeSlots), and serves reads once it is applied (LeaseEnd).
+//
 // Names like LVMUT_leadbehind are models in tla/models that fail without the rule in question.
 //
 // A tour, one node and what it does about each input: tour_test.go. What nodes say to

@@ -111,7 +111,7 @@ type Effects struct {
 	// Outcomes answer HandOver, Waive and ChangeMembers.
 	Outcomes []Outcome
 
-	// PeersChanged says that Node.Peers is another table now, which the messages above go by.
+	// PeersChanged says that Node.Peers has changed. The messages above use the new seats.
 	PeersChanged bool
 
 	// Wake is when the next Tick is due at the latest.

@@ -13,16 +13,16 @@ type election struct {
 	abstainUntil Time // a master that stepped down doesn't campaign before this
 
 	from                 Instance // the first instance that the campaign is for
-	preVoteBallot        Ballot   // the ballot that the pre-vote asks about
+	preVoteBallot        Ballot   // the ballot that the pre-vote asks about, and startCandidacy uses
 	granted              SeatSet  // voters that granted the pre-vote or, to a candidate, promised
 	promises             []receivedPromise
 	retryAt              Time          // when the PreVote or Prepare is sent again
 	retryBackoff         time.Duration // longest wait before a retry after RefusedGrant; doubles
 	deadline             Time          // when this campaign is abandoned
-	failedElections      int           // elections and terms that timed out since something was chosen
-	retryInterval        time.Duration
-	highestRound         uint64 // highest round heard of
-	campaignWhenCaughtUp bool   // the end of the catch-up brings campaignAt forward
+	failedElections      int           // candidacies and masterships that timed out since something was chosen
+	retryInterval        time.Duration // between repeats of a PreVote or Prepare
+	highestRound         uint64        // highest round heard of
+	campaignWhenCaughtUp bool          // the end of the catch-up brings campaignAt forward
 	readiness            readiness
 	lagBackoff           lagBackoff
 }
@@ -113,6 +113,8 @@ func (n *Node) CampaignsAt() Time {
 	return n.campaignDueAt()
 }
 
+// tickFollower starts a campaign once the election timeout has passed. A voter that may not lead
+// asks its peers what is chosen instead.
 func (n *Node) tickFollower() {
 	n.tickRelease()
 	switch {
@@ -125,8 +127,8 @@ func (n *Node) tickFollower() {
 	}
 }
 
-// votesWithoutCampaigning says whether this node is a voter that is not to lead: never, or not until
-// its log is whole.
+// votesWithoutCampaigning says whether this node is a voter that may not lead: it isn't electable,
+// lacks entries of earlier epochs, or its vote doesn't count at present.
 func (n *Node) votesWithoutCampaigning() bool {
 	return n.identity.member != 0 && n.identity.allAdopted() && (!n.votes() || n.learner.commit+1 < n.members.Epoch || !n.electable().Has(n.cfg.Self))
 }
@@ -215,6 +217,7 @@ func (n *Node) countOwnPromise() {
 	}
 }
 
+// onPromise counts a promise for the present campaign; a majority of them makes this node master.
 func (n *Node) onPromise(from Seat, m *Promise) {
 	if n.proposer.role != RoleCandidate || m.B != n.proposer.ballot || m.From != n.election.from {
 		return

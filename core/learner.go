@@ -6,7 +6,8 @@ import (
 )
 
 // learner knows what is chosen: the commit index, and which peer to ask for what this node lacks. A
-// peer's higher commit index is only a hint what to fetch.
+// peer's higher commit index is only a hint what to fetch. Every node has this part, as in Paxos;
+// RoleLearner is a node without a vote, as in Raft.
 type learner struct {
 	commit  Instance
 	applied Instance

@@ -37,15 +37,15 @@ type leaseRound struct {
 	grants SeatSet
 }
 
-// margin is what a grant adds to the carried period: either clock may err by
-// one drift bound (TLC: exactly tight).
+// margin is what a grant adds to the period of the heartbeat: either clock may err by
+// one drift bound (model checking shows that less is unsafe).
 func margin(period time.Duration) time.Duration {
 	return 2 * Drift(period)
 }
 
-// startQuarantine begins the restart quarantine: what this node granted before its restart
-// it has forgotten, but it granted in no ballot above the one durably promised,
-// and never for longer than the longest period on disk.
+// startQuarantine begins the restart quarantine: grants are not on disk, so one from before
+// the restart may still be running. It was in no ballot above the one durably promised, and for
+// no longer than the longest period on disk.
 func (l *lease) startQuarantine(now Time, r Restored) {
 	l.longestPeriod = r.LongestLease
 	l.heartbeatAt, l.stepDownAt = Never, Never
@@ -88,7 +88,7 @@ func (l *lease) begin(now Time, timeout time.Duration) {
 	l.end, l.rounds, l.heartbeatAt, l.stepDownAt = 0, [leaseRounds]leaseRound{}, now, now.Add(timeout)
 }
 
-// revoke ends this node's own lease, and with it the grant to itself.
+// revoke ends this node's own lease and its heartbeats. Its grant to itself stays.
 func (l *lease) revoke() {
 	l.end, l.rounds, l.heartbeatAt, l.stepDownAt = 0, [leaseRounds]leaseRound{}, Never, Never
 }

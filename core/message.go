@@ -84,8 +84,8 @@ type (
 		B    Ballot
 		From Instance
 	}
-	// Promise is phase 1b: what the acceptor holds from From on. Unknown names
-	// what damage may have taken; it is never reported as empty.
+	// Promise is phase 1b: what the acceptor holds from From on. Unknown is always empty:
+	// an acceptor with a damaged log sends a Nack, and onPromise ignores a Promise that lists damage.
 	Promise struct {
 		B       Ballot
 		From    Instance
@@ -116,8 +116,8 @@ type (
 		From   Instance
 		Values []Value
 	}
-	// Accepted is phase 2b, cumulative: everything above Commit, from B's First
-	// on, through Through is durable at the sender in ballot B.
+	// Accepted is phase 2b, cumulative: the sender holds the instances from
+	// max(Commit+1, Accept.First) to Through durably in ballot B.
 	Accepted struct {
 		B       Ballot
 		Through Instance
@@ -130,9 +130,9 @@ type (
 		Commit Instance
 	}
 
-	// Heartbeat asks for a lease of Period in round Round and carries the commit index. Last is the
-	// last instance that the master has proposed. Digests are the newest of the master's state
-	// machine, each with the voters known to agree.
+	// Heartbeat asks for a lease of Period and carries the commit index. Round numbers the heartbeats,
+	// and is unrelated to B.Round. First is as in Accept; Last is the last instance that the master
+	// has proposed. Digests are the newest of its state machine, each with the voters known to agree.
 	Heartbeat struct {
 		B       Ballot
 		Round   uint64

@@ -7,8 +7,8 @@ import (
 )
 
 // Node is one member of the cluster: acceptor, proposer and learner in one. It
-// is a value machine: Step is its only door, and it does no I/O, reads no clock
-// and draws no random numbers but its own.
+// is deterministic: only Step changes it, it does no I/O and reads no clock, and
+// its random numbers come from Config.Seed.
 type Node struct {
 	cfg Config
 	rng rng
@@ -207,7 +207,8 @@ func (n *Node) nextWake() Time {
 	return wake
 }
 
-// onDurable notes that the log survived up to a position.
+// onDurable notes that the log is synced up to a position. Only then do this node's own promise,
+// votes and grant count.
 func (n *Node) onDurable(through Position) {
 	if through > n.log.lastPosition {
 		assertf("durable through %d, only %d appended", through, n.log.lastPosition)
@@ -245,7 +246,7 @@ func (n *Node) saveHardState() { n.effects.Save = true }
 
 func (n *Node) countRefusal(reason string) { n.refusals[reason]++ }
 
-// checkInvariants holds the node against its own invariants on the way out of each Step.
+// checkInvariants panics if the node's state is broken. It runs at the end of each Step.
 func (n *Node) checkInvariants() {
 	n.acceptor.check(n.learner.commit)
 	n.proposer.check(n.learner.commit)

@@ -22,8 +22,8 @@ func smooth(mean, d time.Duration) time.Duration {
 	return mean + (d-mean)/8
 }
 
-// window is how often the own log could be synced until an instance is chosen,
-// and one more, between 2 and MaxWindow.
+// window is how many instances to keep in flight: one more than the local syncs that fit into the
+// time it takes to choose one, between DefaultWindow and MaxWindow. FreeSlots also caps it at alpha.
 func (p *pace) window() int {
 	if p.toSync <= 0 {
 		return DefaultWindow

@@ -180,8 +180,8 @@ func (n *Node) reclaimRequest(e Entry) RequestID {
 	return 0
 }
 
-// onAccepted counts votes: for the instances above m.Commit only, since below
-// it the sender says no more than "chosen".
+// onAccepted counts the sender's votes for the instances above m.Commit. Those up to m.Commit
+// it knows to be chosen, but may hold in another ballot.
 func (n *Node) onAccepted(from Seat, m *Accepted) {
 	n.recordAcknowledged(from, m.B, m.Through)
 	if m.Commit > n.learner.commit {
@@ -261,14 +261,14 @@ func (n *Node) resend(to Seat, match Instance, asOf Time) {
 	}
 }
 
-// lacksVote reports whether a peer has not voted for the oldest proposal, which was sent
-// before asOf. If it holds that, its vote is still on its way or was lost: an Accept without
-// values has it repeated.
+// lacksVote reports whether a peer has not voted for the oldest proposal, although that was sent
+// before asOf. If the peer has the entry, its vote is on its way or was lost; an Accept without
+// values makes it vote again.
 func (n *Node) lacksVote(seat Seat, asOf Time) bool {
 	return len(n.proposer.inFlight) > 0 && n.proposer.inFlight[0].proposedAt < asOf && !n.proposer.inFlight[0].votes.Has(seat)
 }
 
-// stepDown leaves the ballot for good: the lease is void, waiting clients hear
+// stepDown ends a mastership or a campaign: the lease is void, waiting clients hear
 // that the outcome is unknown.
 func (n *Node) stepDown() {
 	n.leaveBallot()
@@ -311,6 +311,6 @@ func (n *Node) failCarried() {
 	n.proposer.carried = n.proposer.carried[:0]
 }
 
-// electionQuorum is the rule by which a ballot is elected and a lease granted; quorum
-// (locality.go) the one by which an instance is chosen.
+// electionQuorum is the majority of voters that elects a master and grants a lease. To choose an
+// instance takes quorum (locality.go), which may also require votes from certain datacentres.
 func (n *Node) electionQuorum() Quorum { return n.identity.electionQuorum }

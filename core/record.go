@@ -35,8 +35,8 @@ const (
 // Record is one item that a node asks its TLog to keep.
 type Record struct {
 	Kind     RecordKind
-	Instance Instance // RecordAccepted only
-	Ballot   Ballot   // RecordAccepted only
+	Instance Instance // of RecordAccepted, RecordForgotten and RecordHealed
+	Ballot   Ballot   // of RecordAccepted and RecordForgotten
 	Bytes    []byte
 }
 

@@ -47,9 +47,9 @@ func (n *Node) Cluster() Incarnation {
 // Genesis returns how the cluster began; nil while blank.
 func (n *Node) Genesis() *Genesis { return n.identity.genesis }
 
-// Master returns the seat of the master as far as this node knows for sure that
-// it may lead now: it holds a lease, or a grant of this node, or said so within a lease
-// period to this node, which has no vote. NoSeat if nobody.
+// Master returns the seat of the master or NoSeat. That is this node while it holds a lease, or the
+// node that has its grant. A node without a vote names the master that it heard within the last
+// lease period.
 func (n *Node) Master() Seat {
 	switch {
 	case n.proposer.role == RoleMaster:

@@ -14,10 +14,22 @@
 //
 // The ports share package guard (limits, connection slots, warnings) and package meter (histograms).
 //
+// # The way of a write
+//
+//	realnet/service   readLoop, queueUpdate, submitUpdates   from the socket to the mailbox
+//	realnet           passInputs                             from the mailbox to the Replica
+//	core/replica      Submit, propose                        many updates become one value
+//	core              onPropose                              a record for the log, Accept for the peers
+//	core/tlog         Append, NextSync, writeAndSync         to the disk, on each voter
+//	core              onDurable, onAccepted, advanceCommit   a quorum has it: it is chosen
+//	kvstore           Apply                                  executed in memory; a checkpoint comes later
+//	core/replica      finishApply                            published to readers, then answered
+//	realnet/service   DeliverAnswers, writeLoop              back to the socket
+//
 // # Goroutines
 //
 // One goroutine, the loop, owns the Replica. In each turn it drains the mailbox, reads the clock
-// once after that, feeds the inputs to the Replica, flushes once, and carries out the Output in its
+// once after that, passes the inputs to the Replica, flushes once, and carries out the Output in its
 // order. It never blocks on a socket or on the disk.
 //
 // Each kind of job has its own worker. So a sync that takes a second delays votes but no heartbeats,

@@ -93,7 +93,7 @@ func (l *loop) run() error {
 		out := l.r.Flush(now)
 		l.leadingSince = l.leadsSince(now)
 		if out.Fatal != nil {
-			l.startJobs(out.Jobs) // to have them back: what they do is harmless
+			l.startJobs(out.Jobs) // the Replica needs every job back before it is closed
 			return out.Fatal
 		}
 		l.carryOut(out)

@@ -30,7 +30,7 @@ func (in *inputs) reset() {
 
 // mailbox is where inputs wait for the loop: two sets of slices that change
 // places, and one wake-up for all that came since the last drain. A channel per
-// input would cost a wake-up each, which is what throughput here is made of.
+// input would cost a wake-up each, and wake-ups are what limits throughput.
 type mailbox struct {
 	maxCalls, maxBytes int
 

@@ -16,7 +16,8 @@
 //	JobImport      import a chunk, or install the file      then: ask for the next, Installed
 //
 // Many Steps share one batch and one sync (group commit): appends gather while a sync runs,
-// and the next batch has all of them.
+// and the next batch has all of them, up to its size limit. Such a batch of the log holds records;
+// the value in one record is itself a batch, of clients' updates.
 //
 // # The way of an update
 //

@@ -147,7 +147,7 @@ func (r *Replica) queueDue() core.Time {
 	return r.queue.requests[0].queuedAt.Add(r.cfg.Core.LeasePeriod)
 }
 
-// failLateProposals answers the updates that were proposed one and a half lease periods ago.
+// failLateProposals gives ErrOutcomeUnknown to updates proposed one and a half lease periods ago.
 // They are chosen, or the master would have stepped down. But a new master whose memory is
 // full executes a backlog slowly, and without this bound their clients would wait for all of it.
 func (r *Replica) failLateProposals(now core.Time) {

@@ -78,7 +78,7 @@ func (l *Log) prepareSync(j SyncJob) {
 	l.job = j
 }
 
-// lendWriter gives the writer to a job, with what the next segment has to say.
+// lendWriter gives the writer to a job, with what it needs to begin a new segment.
 func (l *Log) lendWriter() {
 	l.writerLent = true
 	l.w.base, l.w.oldest, l.w.hasAhead = l.base, l.oldest(), l.space.hasAhead

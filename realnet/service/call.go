@@ -16,7 +16,7 @@ type Call struct {
 	Update     []byte // encoded, until it is answered; nil: a run of reads that waits for a view
 	size       int    // of the update, in bytes
 	cost       int    // charged to the fair queue until the answer
-	admitErr   error  // of an update that may never be executed
+	admitErr   error  // from Backend.Admit; if set, the update is refused
 	dirty      bool   // of reads: any view of this node will do, no lease is needed
 	session    *session
 	op         wire.Op
@@ -51,7 +51,8 @@ func (c *Call) HandTo(r *replica.Replica) {
 
 // cancelled reports whether the call must not be executed any more, because a request
 // before it on the same connection got an answer that closes the connection. The
-// loop's goroutine asks before it hands the call over.
+// loop's goroutine asks once, before it hands the call over: a cancelled call also leaves the fair
+// queue here.
 func (c *Call) cancelled() bool {
 	s := c.session
 	s.mu.Lock()

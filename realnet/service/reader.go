@@ -74,7 +74,7 @@ func (s *session) consume() bool {
 			break
 		}
 		large := n > smallRequest || wire.Keys(s.buf[s.consumed:s.consumed+n]) > kvstore.LongWalk
-		if large && !s.enterLarge(s.buf[s.consumed:s.consumed+n]) { // decoded it takes much more: nothing may wait then
+		if large && !s.enterLarge(s.buf[s.consumed:s.consumed+n]) { // wait before decoding, which multiplies its memory
 			return false
 		}
 		s.yield(1 + n/bytesPerStep)

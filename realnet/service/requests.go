@@ -37,7 +37,7 @@ func (s *session) queueUpdate(r *wire.Request) bool {
 		return s.failWith(err)
 	}
 	limitErr := command.DefaultLimits().Check(r.Update)
-	if code := codeOf(limitErr); code == command.CodeUnknownFailure {
+	if code := codeOf(limitErr); code == command.CodeUnknownFailure { // the value is too large
 		return s.failWith(limitErr)
 	}
 	if s.service.cfg.ReadOnly {
@@ -51,7 +51,7 @@ func (s *session) queueUpdate(r *wire.Request) bool {
 	}
 	c := &Call{Update: command.Encode(r.Update), session: s, op: r.Op, valueBytes: valueBytes(r.Update), receivedAt: time.Now(), mayClose: command.MayClose(r.Update)}
 	c.cost = len(c.Update) + stepCost*(1+command.Steps(r.Update))
-	r.Update = nil // decoded it takes much more, and what follows may wait
+	r.Update = nil // free the much larger decoded form before waiting below
 	c.admitErr = s.service.backend.Admit(c.Update)
 	if !s.canQueue(len(c.Update)) && (!s.submitUpdates() || !s.wait(func() bool { return s.canQueueLocked(len(c.Update)) })) {
 		return false
