@@ -34,13 +34,13 @@ func TestExplore_Usage(t *testing.T) {
 // A path that was kept is taken again, step by step.
 func TestExplore_ReplaysAFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "path.txt")
-	text := "bounds nodes=2,values=0,crashes=0\n  1. n0 stands for election\n  2. n0 takes AskYes(1.1) of n1\n"
+	text := "bounds nodes=2,values=0,crashes=0\n  1. n0 stands for election\n  2. n0 takes PreVoteGranted(1.1) of n1\n"
 	require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 	var out, errs strings.Builder
 	require.Equal(t, 0, run([]string{"explore", "--replay", file}, &out, &errs), errs.String())
 	require.Equal(t, "explore replay steps=2 ok\n", out.String())
 
-	require.NoError(t, os.WriteFile(file, []byte(text+"  3. n0 takes AskYes(1.1) of n1\n"), 0o644))
+	require.NoError(t, os.WriteFile(file, []byte(text+"  3. n0 takes PreVoteGranted(1.1) of n1\n"), 0o644))
 	require.NotEqual(t, 0, run([]string{"explore", "--replay", file}, &out, &errs))
 	require.Contains(t, errs.String(), "step 3 can't be taken there")
 }

@@ -15,6 +15,7 @@
 //   - After a Sync that failed nothing is known about what it covered. It is
 //     never retried: the caller stops, and a fresh open copies what it reads
 //     back into a new file before it trusts it.
+//
 // # Where to read on
 //
 // disk.go has both interfaces and their errors.

@@ -175,7 +175,7 @@ func (p *Slot) Busy() bool { return p.idleSince.Load() == busy }
 // PortStats describes the connections to a port.
 type PortStats struct {
 	Open          int    `json:"open"`
-	Slots         int    `json:"places"`     // connections at a time
+	Slots         int    `json:"places"`    // connections at a time
 	TopOrigin     string `json:"most"`      // the address that holds most of them
 	TopOriginOpen int    `json:"most_open"` // how many these are
 	Displaced     uint64 `json:"displaced"` // connections that lost their slot to others, since the start

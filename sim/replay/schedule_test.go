@@ -129,7 +129,7 @@ func TestRecordingErrorsNameTheLine(t *testing.T) {
 		"seed x":                        "f:1: ",
 		"\n# a\noptions nodes=99":       "f:3: sim: option nodes=99",
 		"seed 1\n\nlose the 1st Accept": "f:3: ",
-		"seed 1\nlose the 1st Ask from n0 to n1\nlose the 1st Ask from n0 to n1": "f:3: sim: line 2 has decided that already",
+		"seed 1\nlose the 1st PreVote from n0 to n1\nlose the 1st PreVote from n0 to n1": "f:3: sim: line 2 has decided that already",
 	} {
 		_, err := ParseRecording("f", text)
 		require.ErrorContains(t, err, want)
