@@ -7,14 +7,14 @@ import (
 
 // Defaults and limits of the protocol.
 const (
-	DefaultLease  = 10 * time.Second
-	MinLease      = 100 * time.Millisecond
-	MaxLease      = time.Hour
-	DefaultAlpha  = 16 // instances past the commit index
-	DefaultWindow = 2  // instances in flight at least; adapts up to MaxWindow
-	MaxWindow     = 8
-	// CommitNotice is how long a commit index waits for a message to ride on.
-	CommitNotice = 5 * time.Millisecond
+	DefaultLease = 10 * time.Second
+	MinLease     = 100 * time.Millisecond
+	MaxLease     = time.Hour
+	DefaultAlpha = 16 // instances past the commit index
+	MinWindow    = 2  // instances in flight at least; adapts up to MaxWindow
+	MaxWindow    = 8
+	// CommitNoticeDelay is how long a commit index waits for a message to ride on.
+	CommitNoticeDelay = 5 * time.Millisecond
 )
 
 // Drift is how much either clock may err over one period: 2 %.

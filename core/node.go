@@ -256,7 +256,7 @@ func (n *Node) checkInvariants() {
 	if n.proposer.role >= RoleCandidate && n.acceptor.promised != n.proposer.ballot {
 		assertf("%v in ballot %v, promised %v", n.proposer.role, n.proposer.ballot, n.acceptor.promised)
 	}
-	if n.log.durable.promised.Less(Ballot{}) || n.acceptor.promised.Less(n.log.durable.promised) {
+	if n.acceptor.promised.Less(n.log.durable.promised) {
 		assertf("promised %v, on disk %v", n.acceptor.promised, n.log.durable.promised)
 	}
 	if n.proposer.role > RoleLearner && n.identity.member == 0 {

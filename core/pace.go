@@ -23,10 +23,10 @@ func smooth(mean, d time.Duration) time.Duration {
 }
 
 // window is how many instances to keep in flight: one more than the local syncs that fit into the
-// time it takes to choose one, between DefaultWindow and MaxWindow. FreeSlots also caps it at alpha.
+// time it takes to choose one, between MinWindow and MaxWindow. FreeSlots also caps it at alpha.
 func (p *pace) window() int {
 	if p.toSync <= 0 {
-		return DefaultWindow
+		return MinWindow
 	}
-	return max(DefaultWindow, min(1+int(p.toChoose/p.toSync), MaxWindow))
+	return max(MinWindow, min(1+int(p.toChoose/p.toSync), MaxWindow))
 }

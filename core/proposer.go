@@ -231,7 +231,7 @@ func (n *Node) advanceCommit() {
 	}
 	n.election.readiness.failedBallots = 0
 	if n.proposer.commitNoticeAt == Never {
-		n.proposer.commitNoticeAt = n.now.Add(CommitNotice)
+		n.proposer.commitNoticeAt = n.now.Add(CommitNoticeDelay)
 	}
 	n.answerChosenWaivers()
 	n.proposeBacklog()

@@ -120,7 +120,7 @@ func TestCommitNotice_GoesAloneOnceIfNothingCarriesIt(t *testing.T) {
 		}
 		notices := 0
 		for range 4 {
-			s.wait(CommitNotice)
+			s.wait(CommitNoticeDelay)
 			if a := sent[*Accept](s.eff.Send); a != nil {
 				require.Equal(t, &Accept{B: s.n.Ballot(), First: 1, Commit: 1, From: 2}, a)
 				notices++

@@ -96,7 +96,7 @@ func TestTour_Updates(t *testing.T) {
 	n.hears(2, &Accepted{B: Ballot{1, 1}, Through: 4, Commit: 3}, ``)
 	n.synced(`applies through 4`)
 	// … or goes alone if none follows.
-	n.after(CommitNotice, `-> n1 n2  commit 1.1 through 4`)
+	n.after(CommitNoticeDelay, `-> n1 n2  commit 1.1 through 4`)
 }
 
 func TestTour_AFollower(t *testing.T) {
