@@ -211,7 +211,7 @@ var commitCases = []Case{
 	commitCase("a Heartbeat", func(i core.Instance) core.Message { return &core.Heartbeat{Commit: i} }),
 	commitCase("a HeartbeatReply", func(i core.Instance) core.Message { return &core.HeartbeatReply{Commit: i} }),
 	commitCase("an Entries", func(i core.Instance) core.Message { return &core.Entries{Commit: i} }),
-	commitCase("a StandNow", func(i core.Instance) core.Message { return &core.TimeoutNow{Commit: i} }),
+	commitCase("a TimeoutNow", func(i core.Instance) core.Message { return &core.TimeoutNow{Commit: i} }),
 	commitCase("a SnapshotOffer", func(i core.Instance) core.Message { return &core.SnapshotOffer{Instance: i} }),
 	{Flaw: "an entry is handed out that is not the chosen one", Play: func(flawed bool) *Violation {
 		c := NewCommits(3, ChosenValues(Set("a")))
