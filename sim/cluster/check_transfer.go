@@ -60,7 +60,11 @@ func (n *Node) reminded(now core.Time, env *core.Envelope, m *core.Identity) *or
 	if id == 0 || id < own || c.Voter(env.From).Incarnation != env.FromInc && env.Epoch <= c.From {
 		return nil
 	}
-	return n.W.Truth.Sends.Reminded(n.Seat, id, m.Acked, core.Acknowledged{B: s.Promised, Through: s.Last})
+	held := core.Acknowledged{B: s.Promised, Through: s.Last}
+	if n.Ledger.Older && s.Vote == core.VoteDamaged { // what damage took from this very image isn't forgotten
+		held.Through = max(held.Through, n.Ledger.Last)
+	}
+	return n.W.Truth.Sends.Reminded(n.Seat, id, m.Acked, held)
 }
 
 // Asks judges the questions for snapshots that leave with a turn.
