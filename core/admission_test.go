@@ -253,3 +253,60 @@ func TestReadmission_NotForAnImageOfTheOnlyVoter(t *testing.T) {
 	c.start(a)
 	c.votesAs(a, 4)
 }
+
+func TestReadmission_NotForANodeThatCouldNotVoteAtOnce(t *testing.T) {
+	for cause, spoil := range map[string]func(*Report){ // every case stands alone
+		"catches up": func(r *Report) { r.Applied = 3 },
+		"damaged":    func(r *Report) { r.Damaged = true },
+	} {
+		c := founded(t, "a b c")
+		for range 2 * DefaultAlpha {
+			c.update()
+		}
+		h := c.followers()[0]
+		c.newDisk(h)
+		c.runUntil(c.now.Add(5*testLease), func() bool {
+			for _, w := range c.wires {
+				if r, ok := w.env.Msg.(*Report); ok {
+					spoil(r)
+				}
+			}
+			return false
+		})
+		require.Contains(t, c.elect().node.Joining()[h.name()], cause)
+	}
+}
+
+func TestReadmission_ASecondMachineWaivesNoLivingDatacentre(t *testing.T) {
+	c := founded(t, "a@x b@y c@z")
+	before := c.elect().node.Setting()
+	c.boot(c.followers()[0].name(), "a@x b@y c@z")
+	c.run(5 * testLease)
+	require.Equal(t, before, c.elect().node.Setting())
+}
+
+func TestReadmission_AVoterThatSpeaksWithoutGrantingIsNotLost(t *testing.T) {
+	c := founded(t, "a b c")
+	old := c.followers()[0]
+	c.cut = func(_, to Seat, m Message) bool { return c.hosts[to] == old && m.Kind() == KindHeartbeat }
+	c.boot(old.name(), "a b c")
+	c.run(5 * testLease)
+	require.Zero(t, c.elect().node.members.Epoch)
+}
+
+func TestAddress_IsNotWrittenWhileANodeCouldNotReadIt(t *testing.T) {
+	c := newClusterOf(t, RuleMajority, seatsOf("a b c"))
+	m := c.elect()
+	c.run(testLease / 2)
+	require.Equal(t, Instance(1), m.node.Last(), "the barrier only")
+}
+
+func TestAddress_IsWrittenOnceHoweverLongThatTakes(t *testing.T) {
+	c := founded(t, "a b c")
+	h, m := c.followers()[0], c.elect()
+	c.cut = func(_, _ Seat, m Message) bool { return m.Kind() == KindAccepted }
+	h.cfg.Seats[h.cfg.Self].Address = "elsewhere"
+	c.start(h)
+	c.run(testLease * 4 / 5)
+	require.Equal(t, 1, m.node.InFlight())
+}

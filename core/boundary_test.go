@@ -169,3 +169,48 @@ func randomChanges(t *testing.T, r *rand.Rand) {
 	require.Empty(t, m.members.Joining, m.Joining())
 	c.until("all nodes catching up", 5*testLease, c.settled(m.Commit()))
 }
+
+func TestBoundary_NoPromiseToACandidateOfAnotherEpoch(t *testing.T) {
+	s := newSolo(t, Restored{})
+	s.step(Deliver{Envelope{From: 1, Cluster: s.g.Cluster, FromInc: Incarnation{2}, ToInc: Incarnation{1}, Epoch: 100,
+		Msg: &Prepare{B: Ballot{5, 2}, From: 100}}})
+	require.Zero(t, s.n.Promised())
+	require.NotNil(t, sent[*Fetch](s.eff.Send))
+}
+
+// It would propose at instances of the old voters, and count the new ones.
+func TestBoundary_NoCampaignWithACommitIndexBeforeTheEpoch(t *testing.T) {
+	m := soloGenesis().Membership()
+	m.Instance, m.Epoch = 101, 100
+	s := newSolo(t, Restored{Setting: EncodeSetting(nil, Setting{Instance: 101, Members: m})})
+	s.wait(testLease)
+	require.Equal(t, RoleFollower, s.n.Role())
+}
+
+// Updates may have been proposed there before the change was chosen.
+func TestBoundary_TheWindowBehindAChangeNeedsEveryDatacentre(t *testing.T) {
+	c := founded(t, "a@x b@y c@z")
+	f := c.followers()[0]
+	m := c.untilChosen(orderOf(VerbRemove, f.name(), "")).node
+	f.down = true
+	c.run(testLease / 2)
+	require.Equal(t, m.members.Instance, m.Commit())
+}
+
+func TestBoundary_ADigestOfTheOldDiskIsNotTheNewOnes(t *testing.T) {
+	c := founded(t, "a b c")
+	h, m := c.followers()[0], c.elect()
+	c.step(m, Freeze{})
+	c.run(testLease)
+	agrees := func() bool { return m.node.digests.kept[DigestContent.index()][0].agree.Has(h.cfg.Self) }
+	require.True(t, agrees())
+	c.newDisk(h)
+	c.until("the boundary", 5*testLease, func() bool { return m.node.members.Epoch != 0 })
+	require.False(t, agrees())
+}
+
+func TestSetting_AProvisionalWaiverLeavesAnOperatorsAlone(t *testing.T) {
+	for _, waived := range []bool{true, false} {
+		require.Equal(t, waivedB(2), waivedB(1).WithWaiver(2, Waiver{Datacentre: "b", Waived: waived, Provisional: true}))
+	}
+}
