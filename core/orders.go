@@ -117,10 +117,12 @@ func (n *Node) addExistingVoter(o Order) Outcome {
 	name, seat := o.Node.Name, n.SeatOf(o.Node.Name)
 	answers := n.answering(n.now.Add(-n.cfg.LeasePeriod), 0).Has(seat)
 	claimed, disk := !answers && n.hasApplicant(seat), n.learner.peers[seat].applicant.disk
+	replaced := o.Verb == VerbReplace && o.Repeated && n.members.Voter(o.Old) == nil
+	wantsVote := o.Verb == VerbPromote || o.Verb == VerbAdd || replaced
 	switch {
-	case o.Verb == VerbPromote && claimed && slices.Contains(n.members.Retired, disk):
+	case wantsVote && claimed && slices.Contains(n.members.Retired, disk):
 		return n.proposeOrder(n.members.retiring(disk, false))
-	case claimed && (o.Verb == VerbPromote || o.Verb == VerbAdd):
+	case wantsVote && claimed:
 		return n.pendingVote(name)
 	case !o.Repeated || o.Verb == VerbAddLearner || o.Verb == VerbReplace && n.members.Voter(o.Old) != nil:
 		return refused("%s is a voter already (arakoon member ls). Another machine or disk gets its vote by starting under that name, once the old one is off", name)

@@ -170,3 +170,19 @@ func TestOrders_RefusedBeyondTheLimitOfMembers(t *testing.T) {
 	}
 	c.refuses(orderOf(VerbAddLearner, "z", ""), "at most 24 members")
 }
+
+// While the order was under way the new voter ran without its mount, and now has it back.
+func TestMembers_AnOrderGivesTheVoteToADiskThatWasReplacedMeanwhile(t *testing.T) {
+	c := founded(t, "a b c")
+	d := c.boot("d", "a b c d")
+	c.must(VerbReplace, "d", "c")
+	mount := c.image(d)
+	c.newDisk(d)
+	c.votesAs(d, 5)
+	mount()
+	c.run(2 * testLease)
+	o := orderOf(VerbReplace, "d", "c")
+	o.Repeated = true
+	require.Equal(t, done, c.order(o, nil))
+	c.votesAs(d, 6)
+}
