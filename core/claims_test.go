@@ -297,7 +297,7 @@ func TestStepDown_StaysAwayForTwoPeriods(t *testing.T) {
 	s.wait(testLease)
 	require.Equal(t, RoleFollower, s.n.Role())
 	s.hear(2, &PreVote{B: Ballot{50, 3}, From: 9})
-	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send), "it answers as one who holds no lease")
+	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send), "it answers as a node that holds no lease")
 	s.wait(testLease + testLease/4)
 	require.Equal(t, RoleAsking, s.n.Role())
 }

@@ -41,7 +41,7 @@ var registry = []Check{
 		Means: "A proposal does not follow from its promises: another value might have been chosen there before."},
 	{ID: "one-configuration", Source: "oracle/check_members.go",
 		Says:  "one set of voters per instance, ballot and lease, taken from chosen entries; one change at a time; no member id is given twice",
-		Means: "Nodes don't agree on who votes, or a vote counts among voters that it wasn't given to: two majorities without a node in common may choose different values."},
+		Means: "Nodes don't agree on which nodes vote, or a vote counts among voters that it wasn't given to: two majorities without a node in common may choose different values."},
 	{ID: "chosen-entry-kept", Source: "check_durable.go",
 		Says:  "a durable entry of a chosen instance is never lost unless a checkpoint covers it",
 		Means: "Something that was chosen is no longer held by enough disks: one more loss, and it is gone."},

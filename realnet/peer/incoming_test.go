@@ -46,7 +46,7 @@ func say(t *testing.T, conn net.Conn, envs ...core.Envelope) {
 	require.NoError(t, err)
 }
 
-// A stranger who knows the names can shake hands as often as he likes: the peer's own connection
+// A stranger that knows the names can shake hands as often as it likes: the peer's own connection
 // goes on, so the nodes don't lose each other.
 func TestIncoming_AHandshakeEndsNobodysConnection(t *testing.T) {
 	e := oneEndpoint(t)

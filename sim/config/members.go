@@ -7,7 +7,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/choice"
 )
 
-// MemberFaults are the classes that change who votes, and what they lead to.
+// MemberFaults are the classes that change which nodes vote, and what they lead to.
 var MemberFaults = []Fault{FaultWipe, FaultLogLost, FaultUnmounted, FaultRollback, FaultReadmitted, FaultAdd, FaultRemove, FaultReplace, FaultPromote, FaultSwitchOff, FaultMidChange}
 
 // Those of them that take a disk's promises, and those that are an operator's.

@@ -9,7 +9,7 @@
 // it. It must fire on the first and stay silent on the second.
 //
 // logbytes.go reads what is written to a log; ledger.go, ledger_ask.go and places.go keep what
-// one log durably holds; ghost.go counts votes; members.go and setting.go compute who votes
+// one log durably holds; ghost.go counts votes; members.go and setting.go compute which nodes vote
 // and what is waived; check_*.go has a check each. case.go is what
 // the cases are made of.
 package oracle

@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/config"
 )
 
-// Who votes is computed here from the genesis and the chosen entries. Of core only the decoders
+// The voters are computed here from the genesis and the chosen entries. Of core only the decoders
 // are used: a check that took the voters from a node, or from the code that nodes run, would agree
 // with each of their mistakes.
 
