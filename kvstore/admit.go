@@ -26,7 +26,8 @@ func (s *Store) Grows(update []byte) bool {
 	return err == nil && grows(u)
 }
 
-// grows reports whether an update may store something.
+// grows reports whether an update may store something. A change of users is administration, and
+// bounded: a full disk must not keep a role or a token in force.
 func grows(u command.Update) bool {
 	switch u := u.(type) {
 	case command.Set, command.Confirm, command.UserFunction:
@@ -37,6 +38,8 @@ func grows(u command.Update) bool {
 		return u.Wanted.Some
 	case command.Sequence:
 		return slices.ContainsFunc(u.Updates, grows)
+	case command.UpdateAs:
+		return grows(u.Update)
 	default:
 		return false
 	}

@@ -1,7 +1,6 @@
 package kvstore
 
 import (
-	"cmp"
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -84,7 +83,7 @@ func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []a
 		if whole && o.some {
 			value = s.txn.mutable.read(&o.value)
 		}
-		s.chain.hashUpdate(encoded, &o, cmp.Or(s.txn.longFailureText, o.Message), value, whole)
+		s.chain.hashUpdate(encoded, &o, s.txn.chainedText(&o), value, whole)
 		if wanted {
 			results[n] = s.result(&o)
 		}
@@ -100,7 +99,7 @@ func (s *Store) executeUpdate(encoded []byte) outcome {
 		// the result.
 		return outcome{Result: command.Failed(command.CodeUnknownFailure, command.UnknownFailureText)}
 	}
-	return s.txn.run(u)
+	return s.executeAs(command.Caller(u))
 }
 
 // countWrites adds an instance to the counters. Each update counts as at least one entry, and
@@ -153,7 +152,7 @@ func (s *Store) onFreezePoint() {
 // freeze turns the mutable memtable into the immutable one; there must be none yet. The swap is
 // retried because the owner may publish another tree with the same content meanwhile.
 func (s *Store) freeze(point bool) {
-	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, writtenEntries: s.counters.memtableEntries, writtenBytes: s.counters.memtableBytes,
+	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, policy: s.Policy(), writtenEntries: s.counters.memtableEntries, writtenBytes: s.counters.memtableBytes,
 		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes, setting: s.Setting()}}
 	s.txn.mutable.reset()
 	s.counters.memtableEntries, s.counters.memtableBytes, s.counters.entriesAtSpaceCheck = 0, 0, 0
@@ -178,7 +177,7 @@ func (s *Store) freezeIfSpaceLow() {
 	}
 	c.entriesAtSpaceCheck = c.memtableEntries
 	free, err := s.opts.Disk.Free()
-	s.spaceLow = err == nil && 2*uint64(checkpointSpace(b.root.FileBytes(), &s.txn.mutable.memtable, c.memtableBytes)) > free
+	s.spaceLow = err == nil && 2*uint64(checkpointSpace(b.root.FileBytes(), &s.txn.mutable.memtable, c.memtableBytes, s.Policy())) > free
 	if s.spaceLow && b.immutable == nil {
 		s.freeze(false)
 	}
@@ -200,7 +199,7 @@ func (s *Store) Setting() []byte {
 
 // View implements core.StateMachine; it is a *View.
 func (s *Store) View() core.View {
-	v := &View{memtable: s.txn.mutable.publish(), base: s.base.acquire(), applied: s.applied, chain: s.chain.value, failedReads: &s.failedReads}
+	v := &View{memtable: s.txn.mutable.publish(), base: s.base.acquire(), applied: s.applied, chain: s.chain.value, policy: s.Policy(), failedReads: &s.failedReads}
 	v.refs.Store(1)
 	return v
 }

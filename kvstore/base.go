@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/access"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -23,6 +24,7 @@ type immutableMemtable struct {
 	memtable
 	applied core.Instance
 	meta    meta
+	policy  *access.Policy
 
 	writtenEntries, writtenBytes uint64 // entries and bytes written to it
 

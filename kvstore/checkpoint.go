@@ -142,7 +142,7 @@ func (s *Store) beginCheckpoint(log bool) {
 	case imm != nil && log:
 		m := imm.meta
 		m.incarnation, m.contentDigests = o.incarnation, o.contentDigests
-		state := tree.Meta{Applied: imm.applied, State: m.encode()}
+		state := tree.Meta{Applied: imm.applied, State: m.encode(), Extra: imm.policy.Encode()}
 		o.running = &checkpoint{tree: o.file.tree.Begin(state, changes{&imm.memtable}), immutable: imm}
 	case o.file.tree.Stats().Upkeep:
 		o.running = &checkpoint{tree: o.file.tree.BeginUpkeep()}
@@ -209,7 +209,7 @@ func (s *Store) recordContentDigest(m *immutableMemtable, root *tree.Root) {
 		return
 	}
 	o := &s.owner
-	digest := core.Digest{Instance: m.applied, Kind: core.DigestContent, Sum: contentSum(root.Keys(), root.Sum())}
+	digest := contentDigest(root)
 	o.contentDigests = withDigest(o.contentDigests, digest)
 	o.unreportedDigests = withDigest(o.unreportedDigests, digest)
 }

@@ -143,7 +143,7 @@ func TestCheckpointEntry_IsAFreezePoint(t *testing.T) {
 	require.Equal(t, core.DigestContent, marks[1].Kind)
 	keys, sum, err := view(s).Scan()
 	require.NoError(t, err)
-	require.Equal(t, contentSum(keys, sum), marks[1].Sum)
+	require.Equal(t, contentSum(keys, sum, nil), marks[1].Sum)
 	require.Equal(t, sum, s.Stats().Content)
 	applyValue(s, core.Value{core.KindCheckpoint, 1})
 	require.Zero(t, s.Immutable(), "what can't be read is no order")

@@ -14,12 +14,19 @@ import (
 // empty content has the zero Digest.
 type Digest = tree.Digest
 
-// contentSum is the content digest as nodes exchange it: a hash of the number of keys and of d.
-func contentSum(keys uint64, d Digest) [16]byte {
+// contentSum is the content digest as nodes exchange it: a hash of the number of keys, of d, and
+// of the encoded policy, which is empty in a cluster without users.
+func contentSum(keys uint64, d Digest, policy []byte) [16]byte {
 	b := binary.LittleEndian.AppendUint64(make([]byte, 0, 24), keys)
 	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, d.Hi), d.Lo)
-	sum := sha256.Sum256(b)
+	sum := sha256.Sum256(append(b, policy...))
 	return [16]byte(sum[:16])
+}
+
+// contentDigest returns the content digest of a checkpoint.
+func contentDigest(root *tree.Root) core.Digest {
+	m := root.Meta()
+	return core.Digest{Instance: m.Applied, Kind: core.DigestContent, Sum: contentSum(root.Keys(), root.Sum(), m.Extra)}
 }
 
 // maxScratch is the largest buffer that is kept between uses, in bytes.
@@ -51,6 +58,7 @@ func (c Chain) digest(i core.Instance) core.Digest {
 //
 // From version 2 of the cluster on only the length of a result's value is hashed, not its
 // bytes: a short update may give a large one. The digests of the content cover those.
+// The message of a denial, or of a change of users that failed, counts as empty.
 type chainHasher struct {
 	value Chain
 	hash  hash.Hash

@@ -57,6 +57,12 @@
 // long as it is retained, the pages of its tree are not used again. Taking one
 // copies nothing, but makes the next updates copy the nodes that they touch.
 //
+// # Users
+//
+// The users and their roles (package access) are part of the state. An update is checked when it
+// is applied, a query against the policy of its view. Checkpoints and snapshots hold the policy,
+// backups don't.
+//
 // # Digests
 //
 // The apply chain hashes (previous chain, instance, updates, results) per
@@ -74,6 +80,7 @@
 //   - Memtables: entry.go, arena.go, memtable.go, mutable.go, base.go (the immutable memtable
 //     over the tree), rangesums.go.
 //   - A read: view.go, query.go, cursor.go (the merging iterator), emptyranges.go.
+//   - Both: users.go (what the caller may do).
 //   - Durability: checkpoint.go, meta.go, digest.go.
 //   - Snapshots: export.go, import.go.
 //   - Figures and the need for disk space: stats.go.

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/access"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -16,10 +17,12 @@ import (
 //
 // Manifest, little-endian; the meta's incarnation is zero:
 //
-//	+--------+----------+------+--------+---------+---------+-----------+---------+
-//	| u8 = 1 | instance | keys | sum hi | sum lo  | meta    | meta      | CRC32C  |
-//	|        |   u64    | u64  |  u64   |   u64   | len u16 | bytes     | u32     |
-//	+--------+----------+------+--------+---------+---------+-----------+---------+
+//	+---------+----------+------+--------+--------+---------+-------+--------+--------+
+//	| version | instance | keys | sum hi | sum lo | meta    | meta  | policy | CRC32C |
+//	|   u8    |   u64    | u64  |  u64   |  u64   | len u16 | bytes | bytes  |  u32   |
+//	+---------+----------+------+--------+--------+---------+-------+--------+--------+
+//
+// The version is 1 if the policy is empty, else 2.
 //
 // Chunk; its CRC covers what comes after it:
 //
@@ -32,6 +35,7 @@ type manifest struct {
 	keys    uint64
 	sum     Digest
 	meta    meta
+	policy  []byte // access.Policy, encoded
 }
 
 var (
@@ -42,38 +46,51 @@ var (
 )
 
 const (
-	manifestVersion = 1
-	manifestHeader  = 1 + 4*8 + 2
-	chunkHeader     = 8
-	entryHeader     = 8
+	manifestHeader = 1 + 4*8 + 2
+	chunkHeader    = 8
+	entryHeader    = 8
 )
+
+func (m *manifest) version() byte {
+	if len(m.policy) == 0 {
+		return 1
+	}
+	return 2
+}
 
 func (m *manifest) encode() []byte {
 	le := binary.LittleEndian
 	state := m.meta.encode()
-	b := append(make([]byte, 0, manifestHeader+len(state)+4), manifestVersion)
+	b := append(make([]byte, 0, manifestHeader+len(state)+len(m.policy)+4), m.version())
 	b = le.AppendUint64(le.AppendUint64(b, uint64(m.applied)), m.keys)
 	b = le.AppendUint64(le.AppendUint64(b, m.sum.Hi), m.sum.Lo)
-	b = append(le.AppendUint16(b, uint16(len(state))), state...)
+	b = append(append(le.AppendUint16(b, uint16(len(state))), state...), m.policy...)
 	return le.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
 func decodeManifest(b []byte) (manifest, error) {
 	le := binary.LittleEndian
-	if len(b) < manifestHeader+4 || b[0] != manifestVersion {
+	if len(b) < manifestHeader+4 {
 		return manifest{}, fmt.Errorf("%w: %d bytes", errManifest, len(b))
 	}
 	body := b[:len(b)-4]
 	if crc32.Checksum(body, castagnoli) != le.Uint32(b[len(body):]) {
 		return manifest{}, fmt.Errorf("%w: bad checksum", errManifest)
 	}
-	if int(le.Uint16(body[manifestHeader-2:])) != len(body)-manifestHeader {
+	metaEnd := manifestHeader + int(le.Uint16(body[manifestHeader-2:]))
+	if metaEnd > len(body) {
 		return manifest{}, fmt.Errorf("%w: meta state cut short", errManifest)
 	}
 	m := manifest{applied: core.Instance(le.Uint64(body[1:])), keys: le.Uint64(body[9:]),
-		sum: Digest{Hi: le.Uint64(body[17:]), Lo: le.Uint64(body[25:])}}
-	var err error
-	if m.meta, err = decodeMeta(body[manifestHeader:]); err != nil {
+		sum: Digest{Hi: le.Uint64(body[17:]), Lo: le.Uint64(body[25:])}, policy: append([]byte(nil), body[metaEnd:]...)}
+	if b[0] != m.version() {
+		return manifest{}, fmt.Errorf("%w: version %d with a policy of %d bytes", errManifest, b[0], len(m.policy))
+	}
+	_, err := access.Decode(m.policy)
+	if err == nil {
+		m.meta, err = decodeMeta(body[manifestHeader:metaEnd])
+	}
+	if err != nil {
 		return manifest{}, fmt.Errorf("%w: %w", errManifest, err)
 	}
 	return m, nil
@@ -100,7 +117,7 @@ func (s *Store) Export() core.Export {
 	}
 	m.incarnation = core.Incarnation{}
 	o.file.views.Add(1)
-	return &export{root: root, file: o.file, failedReads: &s.failedReads, manifest: manifest{applied: root.Meta().Applied, keys: root.Keys(), sum: root.Sum(), meta: m}}
+	return &export{root: root, file: o.file, failedReads: &s.failedReads, manifest: manifest{applied: root.Meta().Applied, keys: root.Keys(), sum: root.Sum(), meta: m, policy: root.Meta().Extra}}
 }
 
 // Instance implements core.Export.

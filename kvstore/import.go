@@ -57,7 +57,7 @@ func (i *snapshotImport) Add(chunk []byte) error {
 
 // Finish implements core.Import.
 func (i *snapshotImport) Finish() error {
-	m := tree.Meta{Applied: i.manifest.applied, Installed: true, State: i.manifest.meta.encode()}
+	m := tree.Meta{Applied: i.manifest.applied, Installed: true, State: i.manifest.meta.encode(), Extra: i.manifest.policy}
 	if err := i.builder.Finish(m, i.manifest.keys, i.manifest.sum); err != nil {
 		return err
 	}

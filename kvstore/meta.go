@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// meta is what a state holds besides its entries. It is stored in the meta page of
-// every checkpoint (tree.Meta.State), little-endian:
+// meta is what a state holds besides its entries and its policy (tree.Meta.Extra).
+// It is stored with every checkpoint (tree.Meta.State), little-endian:
 //
 //	+---------+------+-------------+-------+---------+-------+----------------+--------------------------+
 //	| version | flags| incarnation | chain | entries | bytes | setting        | digests                  |

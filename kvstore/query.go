@@ -9,7 +9,8 @@ import (
 )
 
 // Query evaluates a query. Lists come in reading order (package command). What
-// can't be read for a damaged page is refused as a whole.
+// can't be read for a damaged page is refused as a whole, and so is what the
+// view's policy denies to the caller.
 func (v *View) Query(q command.Query) command.Answer {
 	return v.QueryWithin(q, func(int) bool { return true })
 }
@@ -18,14 +19,19 @@ func (v *View) Query(q command.Query) command.Answer {
 // size before it reads a value and for each item of a list, and with Passing after each LongWalk
 // entries that it skips. If reserve returns false the query stops, and the answer is incomplete.
 func (v *View) QueryWithin(q command.Query, reserve func(bytes int) bool) command.Answer {
-	a, err := v.query(q, reserve)
+	caller, q := command.QueryCaller(q)
+	if err := v.policy.CheckQuery(caller, q); err != nil {
+		denied := policyOutcome(err)
+		return command.Refused(denied.Code, denied.Message)
+	}
+	a, err := v.query(caller, q, reserve)
 	if err != nil {
 		return command.Refused(command.CodeUnknownFailure, "this node can't read its store: "+err.Error())
 	}
 	return a
 }
 
-func (v *View) query(q command.Query, reserve func(int) bool) (command.Answer, error) {
+func (v *View) query(caller string, q command.Query, reserve func(int) bool) (command.Answer, error) {
 	switch q := q.(type) {
 	case command.Get:
 		o, more, err := v.option(q.Key, reserve)
@@ -58,6 +64,10 @@ func (v *View) query(q command.Query, reserve func(int) bool) (command.Answer, e
 	case command.KeyCount:
 		count, err := v.keyCount(reserve)
 		return command.Answer{Count: int64(count)}, err
+	case command.ListUsers:
+		users := command.EncodeUsers(v.policy.Users(caller))
+		reserve(len(users))
+		return command.Answer{Value: users}, nil
 	default:
 		panic(fmt.Sprintf("kvstore: unknown query %T", q))
 	}

@@ -176,7 +176,7 @@ func (d *disturbed) step() bool {
 			require.True(d.t, d.marks[m], "chain mark of %d", m.Instance)
 		case core.DigestContent:
 			at := d.miles[m.Instance-1]
-			require.Equal(d.t, contentSum(at.keys, at.content), m.Sum, "content mark of %d", m.Instance)
+			require.Equal(d.t, contentSum(at.keys, at.content, nil), m.Sum, "content mark of %d", m.Instance)
 			chain := at.chain.digest(m.Instance)
 			require.True(d.t, d.marks[chain], "instance %d is no freeze point", m.Instance)
 		}

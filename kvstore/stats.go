@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/access"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -78,9 +79,9 @@ func (s *Store) Need() int64 {
 		return 0
 	}
 	have := s.owner.file.tree.Stats().FileBytes
-	need := checkpointSpace(have, &s.txn.mutable.memtable, s.counters.memtableBytes)
+	need := checkpointSpace(have, &s.txn.mutable.memtable, s.counters.memtableBytes, s.Policy())
 	if imm := s.base.p.Load().immutable; imm != nil {
-		need += checkpointSpace(have, &imm.memtable, imm.writtenBytes)
+		need += checkpointSpace(have, &imm.memtable, imm.writtenBytes, imm.policy)
 	}
 	return need
 }
@@ -93,11 +94,11 @@ func (s *Store) Free() (uint64, error) {
 	return s.opts.Disk.Free()
 }
 
-// checkpointSpace bounds what the checkpoint of a memtable adds to a file of have bytes.
-func checkpointSpace(have int64, m *memtable, size uint64) int64 {
+// checkpointSpace bounds what the checkpoint of a memtable and a policy adds to a file of have bytes.
+func checkpointSpace(have int64, m *memtable, size uint64, policy *access.Policy) int64 {
 	entries, apart := int64(m.maxTouchedPages()), int64(min(m.blobs, m.entries.Len()))
 	rewritten := min(entries*pageBytes, have)
 	added := 2*int64(size) + entries*entryHeader + apart*pageBytes // of which the last page may be all but empty
-	sum := rewritten + added
+	sum := rewritten + added + int64(policy.Size())
 	return sum + sum/needBranch + needFixed
 }

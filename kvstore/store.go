@@ -9,6 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/kvstore/access"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
@@ -77,6 +78,7 @@ type Store struct {
 	txn          txn
 	counters     counters
 	setting      atomic.Pointer[[]byte]
+	policy       atomic.Pointer[access.Policy]
 	chainDigests []core.Digest // not yet collected by the owner
 	applyErr     error         // once set, every Apply fails with it
 	spaceLow     bool          // the disk lacks space for two checkpoints of the mutable memtable
@@ -153,6 +155,11 @@ func (s *Store) load(t *tree.Tree) error {
 	if err != nil {
 		return err
 	}
+	policy, err := access.Decode(t.Meta().Extra)
+	if err != nil {
+		return err
+	}
+	s.policy.Store(policy)
 	o := &s.owner
 	o.file, o.incarnation, o.contentDigests = &file{tree: t}, m.incarnation, m.contentDigests
 	s.applied, s.chain.value, s.applyErr = t.Meta().Applied, m.chain, nil
@@ -164,8 +171,7 @@ func (s *Store) load(t *tree.Tree) error {
 	s.txn.mutable = newMutableMemtable()
 	root := t.Root()
 	if m.atFreezePoint {
-		digest := core.Digest{Instance: s.applied, Kind: core.DigestContent, Sum: contentSum(root.Keys(), root.Sum())}
-		o.contentDigests = withDigest(o.contentDigests, digest)
+		o.contentDigests = withDigest(o.contentDigests, contentDigest(root))
 	}
 	o.unreportedDigests = append([]core.Digest(nil), o.contentDigests...)
 	s.chainDigests = nil
@@ -228,6 +234,7 @@ func (s *Store) Reset(label string) error {
 		s.txn.mutable = newMutableMemtable()
 		s.applied, s.chain.value, s.counters, s.applyErr, s.chainDigests = 0, Chain{}, counters{}, nil, nil
 		s.setting.Store(nil)
+		s.policy.Store(nil)
 		return nil
 	}
 	if free, err := s.opts.Disk.Free(); err == nil && free < emptyBytes {

@@ -2,6 +2,7 @@ package kvstore
 
 import (
 	"bytes"
+	"cmp"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -30,6 +31,16 @@ type outcome struct {
 	command.Result
 	value tree.Value
 	some  bool // there is a value
+	// textUnchained keeps Message out of the apply chain, so that builds may word it differently.
+	textUnchained bool
+}
+
+// chainedText returns the text of an outcome for the apply chain.
+func (t *txn) chainedText(o *outcome) string {
+	if o.textUnchained {
+		return ""
+	}
+	return cmp.Or(t.longFailureText, o.Message)
 }
 
 // run executes a top-level update.

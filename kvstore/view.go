@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/access"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
@@ -20,6 +21,7 @@ type View struct {
 	base        *base
 	applied     core.Instance
 	chain       Chain
+	policy      *access.Policy
 	refs        atomic.Int64
 	failedReads *atomic.Uint64 // reads that met an error, of all views of the store
 }

@@ -71,13 +71,18 @@ func (s *Server) copyStore(cancel <-chan struct{}) (*storeCopy, error) {
 	return openCopy(s.backups, path)
 }
 
-// copyOut builds a store of its own from a checkpoint.
+// copyOut builds a store of its own from a checkpoint, without its users: a backup must hold no
+// hashes of tokens.
 func (s *Server) copyOut(e core.Export, path string, cancel <-chan struct{}) error {
 	to, err := kvstore.Open(kvstore.Options{Disk: s.storeDisk, Path: path})
 	if err != nil {
 		return err
 	}
-	in, err := to.Import(e.Manifest())
+	manifest, err := kvstore.WithoutUsers(e.Manifest())
+	if err != nil {
+		return err
+	}
+	in, err := to.Import(manifest)
 	if err != nil {
 		return err
 	}

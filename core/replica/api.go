@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
 )
@@ -30,6 +31,8 @@ var (
 	ErrDiskFull = errors.New("the disk of the master is nearly full: only deletes are accepted until there is room")
 	// ErrReadOnly: the configuration lets no client change anything; nothing happened.
 	ErrReadOnly = errors.New("this node is read-only")
+	// ErrOldVersion: the cluster's version is below Request.NeedsVersion; nothing happened.
+	ErrOldVersion = fmt.Errorf("not all nodes speak version %d yet: start the new build on all nodes; arakoon status shows which lack it", core.Version)
 	// ErrNoView: this node has no state to read from: it is being rebuilt, or its
 	// state differs from the others'.
 	ErrNoView = errors.New("this node has no state that may be read")

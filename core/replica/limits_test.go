@@ -65,6 +65,18 @@ func TestReplica_NothingOvertakesARefusal(t *testing.T) {
 	require.Len(t, r.queue.requests, 1, "the refusal is known by now")
 }
 
+func TestReplica_AnUpdateWaitsForItsVersion(t *testing.T) {
+	b := newBench(t, 1)
+	m := b.elect()
+	r := b.nodes[m]
+	version, _ := r.node.Version()
+	r.Submit(Request{Update: []byte("v"), Tag: "newer", NeedsVersion: version + 1})
+	require.ErrorIs(t, b.answerOf(m, "newer"), ErrOldVersion)
+	require.Empty(t, r.queue.requests)
+	r.Submit(Request{Update: []byte("v"), NeedsVersion: version})
+	require.Len(t, r.queue.requests, 1)
+}
+
 // There may be no room since the memory is full, the disk behind, or the lines are slow.
 func TestReplica_NoUpdateWaitsLongerThanALeaseForThePipeline(t *testing.T) {
 	b := newBench(t, 1)

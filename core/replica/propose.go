@@ -7,6 +7,8 @@ type Request struct {
 	Update []byte
 	Err    error // the result of Admit for Update
 	Tag    any
+	// NeedsVersion is the lowest version of the cluster in which every node can execute Update.
+	NeedsVersion byte
 
 	queuedAt core.Time // time of the first Flush that left it in the queue; 0 before
 }
@@ -102,6 +104,10 @@ func (r *Replica) Submit(req Request) {
 	}
 	if req.Err != nil {
 		r.answer(Answer{Tag: req.Tag, Err: req.Err})
+		return
+	}
+	if version, _ := r.node.Version(); version < req.NeedsVersion {
+		r.answer(Answer{Tag: req.Tag, Err: ErrOldVersion})
 		return
 	}
 	if r.space.low && r.sm.Grows(req.Update) {

@@ -9,7 +9,11 @@ import (
 // The encoding of an update. Numbers are little-endian, and there is one
 // encoding of every update: what Decode accepts, Append writes again.
 //
-//	encoding := version u8 (1), update
+//	encoding := version u8 (1), [33 u8 (UpdateAs), name,] update or change
+//	change   := kind u8, then
+//	 34 AddUser       name               37 RevokeRole    name, grant
+//	 35 RemoveUser    name               38 SetToken      name, hash
+//	 36 GrantRole     name, grant
 //	update   := kind u8, then
 //	  1 Set           key, value         14 DeletePrefix  prefix
 //	  2 Delete        key                15 AssertExists  key
@@ -19,7 +23,8 @@ import (
 //	  6 Nop
 //	  7 UserFunction  name, argument?
 //	  8 Assert        key, value?
-//	key, value, prefix, name := length u32, bytes
+//	key, value, prefix, name, hash := length u32, bytes
+//	grant := role u8, prefix
 //	x? := 0 u8 | 1 u8, length u32, bytes
 //
 // The kinds are Arakoon's tags where it has one.
@@ -38,6 +43,12 @@ const (
 	kindReplace      = 16
 	kindAssertRange  = 17
 	kindConfirm      = 32
+	kindUpdateAs     = 33
+	kindAddUser      = 34
+	kindRemoveUser   = 35
+	kindGrantRole    = 36
+	kindRevokeRole   = 37
+	kindSetToken     = 38
 )
 
 // loggedSteps is how many steps an update in a log may have. It exceeds MaxSteps so that logs
@@ -48,7 +59,13 @@ const loggedSteps = 1 << 20
 var ErrMalformed = errors.New("command: malformed update")
 
 // Encode returns the encoding of u.
-func Encode(u Update) []byte { return Append(make([]byte, 0, 2+Size(u)), u) }
+func Encode(u Update) []byte {
+	size := 2 + Size(u)
+	if as, ok := u.(UpdateAs); ok {
+		size += 1 + 4 + len(as.User)
+	}
+	return Append(make([]byte, 0, size), u)
+}
 
 // Append appends the encoding of u to dst.
 func Append(dst []byte, u Update) []byte {
@@ -90,6 +107,10 @@ func appendUpdate(dst []byte, u Update) []byte {
 		return appendOption(appendString(append(dst, kindUserFunction), u.Name), u.Arg)
 	case Nop:
 		return append(dst, kindNop)
+	case UpdateAs:
+		return appendUpdate(appendString(append(dst, kindUpdateAs), u.User), u.Update)
+	case UserChange:
+		return appendUserChange(dst, u)
 	default:
 		panic(fmt.Sprintf("command: unknown update %T", u))
 	}
@@ -103,6 +124,13 @@ func appendString(dst []byte, s string) []byte { return append(appendCount(dst, 
 
 func appendBytes(dst, b []byte) []byte { return append(appendCount(dst, len(b)), b...) }
 
+func appendFlag(dst []byte, set bool) []byte {
+	if set {
+		return append(dst, 1)
+	}
+	return append(dst, 0)
+}
+
 func appendOption(dst []byte, o Option) []byte {
 	if !o.Some {
 		return append(dst, 0)
@@ -113,14 +141,18 @@ func appendOption(dst []byte, o Option) []byte {
 // Decode reads what Append wrote. Keys are copies, values are slices of b: copy
 // one to keep it longer than b. Bytes that are no update give an error.
 func Decode(b []byte) (Update, error) {
-	if len(b) > MaxUpdateBytes {
-		return nil, fmt.Errorf("%w: %d bytes, limit %d", ErrMalformed, len(b), MaxUpdateBytes)
+	limit := MaxUpdateBytes
+	if len(b) > 1 && b[1] == kindUpdateAs {
+		limit += maxCallerBytes
+	}
+	if len(b) > limit {
+		return nil, fmt.Errorf("%w: %d bytes, limit %d", ErrMalformed, len(b), limit)
 	}
 	d := decoder{b: b, steps: loggedSteps}
 	if v := d.u8(); v != encodingVersion {
 		d.fail("version %d, want %d", v, encodingVersion)
 	}
-	u := d.update(MaxDepth)
+	u := d.outermost()
 	if len(d.b) != 0 {
 		d.fail("%d bytes behind the update", len(d.b))
 	}
@@ -153,6 +185,23 @@ func (d *decoder) u8() byte {
 	v := d.b[0]
 	d.b = d.b[1:]
 	return v
+}
+
+// skip reads the next byte if it is v, and reports whether it was.
+func (d *decoder) skip(v byte) bool {
+	if len(d.b) == 0 || d.b[0] != v {
+		return false
+	}
+	d.b = d.b[1:]
+	return true
+}
+
+func (d *decoder) flag() bool {
+	v := d.u8()
+	if v > 1 {
+		d.fail("flag byte %d", v)
+	}
+	return v == 1
 }
 
 func (d *decoder) u32() uint32 {
@@ -200,6 +249,13 @@ func (d *decoder) count(size int) int {
 	}
 	d.steps -= n
 	return n
+}
+
+func (d *decoder) outermost() Update {
+	if d.skip(kindUpdateAs) {
+		return UpdateAs{User: d.string(), Update: d.userChangeOrUpdate()}
+	}
+	return d.userChangeOrUpdate()
 }
 
 func (d *decoder) update(depth int) Update {

@@ -191,7 +191,7 @@ func TestFunctions_Check(t *testing.T) {
 }
 
 func TestCodesThatCloseTheConnection(t *testing.T) {
-	open := map[Code]bool{0: true, 5: true, 7: true, 0x21: true, 0x26: true, 0x80: true}
+	open := map[Code]bool{0: true, 5: true, 7: true, 0x21: true, 0x26: true, 0x80: true, 0x83: true}
 	for c := range Code(0x100) {
 		require.Equal(t, !open[c], c.Closes(), "code %#x", uint32(c))
 	}

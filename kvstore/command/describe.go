@@ -32,6 +32,17 @@ func Quote(s string) string {
 	return string(append(out, '"'))
 }
 
+// quotedBytes is how much of a string QuoteShort shows.
+const quotedBytes = 100
+
+// QuoteShort is Quote for a key or a name in a message: it cuts a long one, and adds three dots.
+func QuoteShort(s string) string {
+	if len(s) > quotedBytes {
+		return Quote(s[:quotedBytes]) + "..."
+	}
+	return Quote(s)
+}
+
 // What Describe shows at most.
 const (
 	describedSteps    = 5   // of a sequence
@@ -39,7 +50,7 @@ const (
 	describedKeyBytes = 256 // of a key
 )
 
-// Describe names an update and its key, without values, as in the refusal of an
+// Describe names an update and its key, without values and hashes, as in the refusal of an
 // update that is too large.
 func Describe(u Update) string { return describe(u, describedDepth) }
 
@@ -69,6 +80,10 @@ func describe(u Update, depth int) string {
 		return describeKey("UserFunction", u.Name)
 	case Nop:
 		return "Nop"
+	case UpdateAs:
+		return describe(u.Update, depth) + " as " + QuoteShort(u.User)
+	case UserChange:
+		return describeUserChange(u)
 	default:
 		panic(fmt.Sprintf("command: unknown update %T", u))
 	}

@@ -32,4 +32,6 @@
 // update.go, query.go, result.go say what there is; codec.go how an update is
 // encoded; limits.go what is refused; footprint.go which keys a command looks
 // at; function.go the contract of user functions; describe.go texts for people.
+// Users: user.go (names and roles), userchange.go (their updates), caller.go (whose
+// command it is). Package access has the rules.
 package command

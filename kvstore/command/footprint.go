@@ -57,8 +57,10 @@ func (f *Footprint) addUpdate(u Update) {
 		for _, step := range u.Updates {
 			f.addUpdate(step)
 		}
-	case UserFunction:
+	case UserFunction, UserChange: // a role may decide about any key
 		f.All = true
+	case UpdateAs:
+		f.addUpdate(u.Update)
 	case Nop:
 	default:
 		panic("command: unknown update")
@@ -89,8 +91,10 @@ func QueryKeys(q Query) Footprint {
 		f.addRange(q.Low, q.High)
 	case PrefixKeys:
 		f.addPrefix(q.Prefix)
-	case KeyCount:
+	case KeyCount, ListUsers:
 		f.All = true
+	case QueryAs:
+		return QueryKeys(q.Query)
 	default:
 		panic("command: unknown query")
 	}

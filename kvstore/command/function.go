@@ -41,6 +41,7 @@ func (f Functions) Register(name string, fn Function) {
 // Check gives the refusal of a call to an unregistered function, which a
 // server sends before it looks for the master: *Error or nil. Other updates pass.
 func (f Functions) Check(u Update) error {
+	_, u = Caller(u)
 	if call, ok := u.(UserFunction); ok && f[call.Name] == nil {
 		return &Error{Code: CodeBadInput, Message: FunctionNotFound(call.Name)}
 	}
@@ -55,6 +56,8 @@ func MayClose(u Update) bool {
 		return true
 	case Sequence:
 		return slices.ContainsFunc(u.Updates, MayClose)
+	case UpdateAs:
+		return MayClose(u.Update)
 	default:
 		return false
 	}

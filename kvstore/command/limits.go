@@ -7,8 +7,8 @@ const (
 	// TestAndSet or Replace must be shorter than this. Arakoon doesn't check it
 	// inside sequences, and neither do we.
 	MaxValueBytes = 8 << 20
-	// MaxUpdateBytes is the largest update, by Size, and the largest encoding.
-	// Keys have no limit of their own.
+	// MaxUpdateBytes is the largest update, by Size, and the largest encoding
+	// without an UpdateAs. Keys have no limit of their own.
 	MaxUpdateBytes = 32 << 20
 	// MaxDepth is how deep sequences may be nested; one that holds no other has
 	// depth 1.
@@ -21,7 +21,7 @@ const (
 
 // Size returns the bytes of the update in Arakoon's own encoding, which is what
 // its limit of 32 MiB measures: a four-byte tag, four bytes before every string
-// and list, one byte before every option.
+// and list, one byte before every option. The caller's name doesn't count.
 func Size(u Update) int {
 	const tag, length = 4, 4
 	switch u := u.(type) {
@@ -57,6 +57,10 @@ func Size(u Update) int {
 		return tag + length + len(u.Name) + optionSize(u.Arg)
 	case Nop:
 		return tag
+	case UpdateAs:
+		return Size(u.Update)
+	case UserChange:
+		return tag - 1 + len(appendUserChange(nil, u))
 	default:
 		panic("command: unknown update")
 	}
@@ -80,6 +84,8 @@ func value(u Update) []byte {
 		return u.Wanted.Bytes
 	case Replace:
 		return u.Wanted.Bytes
+	case UpdateAs:
+		return value(u.Update)
 	default:
 		return nil
 	}
@@ -106,7 +112,8 @@ func (l Limits) Check(u Update) error {
 		return TooManySteps(n)
 	}
 	if n := Size(u); n > l.UpdateBytes {
-		return Errorf(CodeBadInput, "update %s has size %d > %d", Describe(u), n, l.UpdateBytes)
+		_, bare := Caller(u)
+		return Errorf(CodeBadInput, "update %s has size %d > %d", Describe(bare), n, l.UpdateBytes)
 	}
 	return nil
 }
@@ -127,6 +134,8 @@ func Steps(u Update) int {
 			n += Steps(step)
 		}
 		return n
+	case UpdateAs:
+		return Steps(u.Update)
 	default:
 		return 0
 	}

@@ -1,7 +1,8 @@
 package command
 
 // Query reads a state: one of Get, Exists, Assert, AssertExists, MultiGet,
-// MultiGetOption, Range, RangeEntries, RevRangeEntries, PrefixKeys, KeyCount.
+// MultiGetOption, Range, RangeEntries, RevRangeEntries, PrefixKeys, KeyCount,
+// ListUsers; or one of these in a QueryAs.
 type Query interface{ isQuery() }
 
 type (
@@ -49,6 +50,10 @@ type (
 
 	// KeyCount reads Answer.Count, the number of all keys.
 	KeyCount struct{}
+
+	// ListUsers reads Answer.Value, for DecodeUsers: the users, ascending by name. An admin on
+	// all keys sees all. Others see themselves, and of other users the grants that they may revoke.
+	ListUsers struct{}
 )
 
 func (Get) isQuery()             {}
@@ -62,6 +67,7 @@ func (RangeEntries) isQuery()    {}
 func (RevRangeEntries) isQuery() {}
 func (PrefixKeys) isQuery()      {}
 func (KeyCount) isQuery()        {}
+func (ListUsers) isQuery()       {}
 
 // Bound is one end of a range. Without Some the end is open; then Inclusive
 // matters for a lower bound only, and only for the empty key, which an open

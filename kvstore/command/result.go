@@ -57,6 +57,7 @@ const (
 	CodeInconsistentRead    Code = 0x80
 	CodeUserFunctionFailure Code = 0x81
 	CodeUserHookNotFound    Code = 0x82
+	CodeDenied              Code = 0x83 // not Arakoon's; message: the user and the role that it lacks
 	CodeMaxConnections      Code = 0xfe
 	CodeUnknownFailure      Code = 0xff
 )
@@ -65,7 +66,7 @@ const (
 // (So is CodeNotFound for an unknown opcode.)
 func (c Code) Closes() bool {
 	switch c {
-	case CodeOK, CodeNotFound, CodeAssertionFailed, CodeNoLongerMaster, CodeBadInput, CodeInconsistentRead:
+	case CodeOK, CodeNotFound, CodeAssertionFailed, CodeNoLongerMaster, CodeBadInput, CodeInconsistentRead, CodeDenied:
 		return false
 	default:
 		return true
@@ -111,6 +112,8 @@ func (c Code) String() string {
 		return "user function failure"
 	case CodeUserHookNotFound:
 		return "user hook not found"
+	case CodeDenied:
+		return "denied"
 	case CodeMaxConnections:
 		return "too many connections"
 	case CodeUnknownFailure:
@@ -186,7 +189,7 @@ type Answer struct {
 	Message string   // of a failure, byte for byte as the protocol wants it
 	Found   bool     // Exists
 	Count   int64    // KeyCount
-	Value   []byte   // Get
+	Value   []byte   // Get, ListUsers
 	Values  [][]byte // MultiGet
 	Options []Option // MultiGetOption
 	Keys    []string // Range, PrefixKeys

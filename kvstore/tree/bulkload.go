@@ -72,7 +72,11 @@ func (b *Builder) Finish(m Meta, wantKeys uint64, wantSum Digest) error {
 	if err != nil {
 		return err
 	}
-	meta := metaPage{Meta: m, ckpt: 1, root: top.ptr, height: height, pages: b.allocator.end}
+	meta := metaPage{Meta: m, ckpt: 1, root: top.ptr, height: height}
+	if err := meta.writeStateBlob(&b.w); err != nil {
+		return err
+	}
+	meta.pages = b.allocator.end
 	buf, err := b.w.buffer(0, firstPage) // the sync marker may precede the sync: the file is renamed only after it
 	if err != nil {
 		return err

@@ -69,9 +69,10 @@ func Check(d disk.Disk, path string, progress func(done, total uint64)) (Report,
 	}
 	newest := newestOf(&ms.slots)
 	c := &checker{f: &pageReader{file: file}, m: &ms.slots[newest], progress: progress}
-	c.report.Meta, c.report.Pages = c.m.Meta, uint64(c.m.pages)
 	c.seen = make([]uint64, c.m.pages/64+1)
 	c.claim(extent{0, firstPage}, "a meta page")
+	c.state()
+	c.report.Meta, c.report.Pages = c.m.Meta, uint64(c.m.pages)
 	if other := ms.bad[1-newest]; other != nil {
 		c.report.Notes = append(c.report.Notes, fmt.Sprintf("meta slot %d can't be used: %v", 1-newest, other))
 	}
@@ -98,6 +99,17 @@ func (c *checker) claim(e extent, role string) {
 		if c.done++; c.progress != nil && c.done%4096 == 0 {
 			c.progress(c.done, uint64(c.m.pages))
 		}
+	}
+}
+
+// state reads the blob that holds the state, if there is one.
+func (c *checker) state() {
+	if !c.m.blob.valid() {
+		return
+	}
+	c.blob(c.m.blob.blobRef)
+	if err := c.m.readStateBlob(c.f); err != nil {
+		c.addFinding(c.m.blob.page, "%v", err)
 	}
 }
 

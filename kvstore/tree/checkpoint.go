@@ -44,7 +44,7 @@ type phase uint8
 const (
 	phasePrepare  phase = iota // copy the free list
 	phaseMerge                 // make the changes
-	phaseRoot                  // write what is left of the new tree
+	phaseRoot                  // write what is left of the new tree, and Meta.Extra
 	phaseFree                  // walk over unlinked subtrees
 	phaseCompose               // decide what the free list says
 	phaseFreeList              // write the free list
@@ -90,7 +90,10 @@ func (c *Checkpoint) step() (bool, error) {
 	case phaseMerge:
 		return c.mergeStep()
 	case phaseRoot:
-		return true, c.writeRoot()
+		if err := c.writeRoot(); err != nil {
+			return false, err
+		}
+		return true, c.replaceStateBlob()
 	case phaseFree:
 		return c.freeStep()
 	case phaseCompose:

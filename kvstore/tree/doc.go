@@ -4,7 +4,8 @@
 // # Picture
 //
 //	meta 0, meta 1 ──> root ──> branches ──> leaves ──> blobs (large values, long keys)
-//	       └─────────> free list (free pages, subtrees to be freed)
+//	       ├─────────> free list (free pages, subtrees to be freed)
+//	       └─────────> state that doesn't fit the meta page, if there is any
 //
 //	Changes + old tree ──> merge ──> treeBuilder ──> writer (allocator) ──> file
 //	file ──> pageReader (Cache) ──> Root, Cursor
@@ -22,7 +23,7 @@
 // # Reading order
 //
 //   - The API: tree.go, changes.go, errors.go, digest.go.
-//   - Formats: page.go, cell.go, blob.go, meta.go.
+//   - Formats: page.go, cell.go, blob.go, meta.go, extra.go.
 //   - Reading: root.go, value.go, cursor.go, pagereader.go, cache.go.
 //   - A checkpoint: checkpoint.go (phases and slices), merge.go (the walk along the changes),
 //     readahead.go, builder.go (new pages from the leaves upward), writer.go.

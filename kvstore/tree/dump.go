@@ -11,7 +11,7 @@ import (
 // SlotStat is one of the two meta slots.
 type SlotStat struct {
 	Checkpoint uint64 // its number
-	Meta       Meta
+	Meta       Meta   // without State and Extra if it has an Extra
 	Newest     bool
 	Bad        string // why it can't be used; empty: it can
 }
@@ -80,6 +80,7 @@ func Stat(d disk.Disk, path string) (FileStat, error) {
 		return FileStat{}, err
 	}
 	st.FreePages, st.FreeListPages, st.ToFree = l.allocator.availPages+l.allocator.pendingPages, uint64(len(l.chain)), uint64(len(l.toFree))
+	st.OverflowPages = uint64(o.m.blob.pages)
 	used := uint64(0)
 	err = o.walk(o.m.root.ref, o.m.height-1, func(page []byte, level int) error {
 		if level > 0 {
@@ -162,7 +163,8 @@ func Rescue(d disk.Disk, path string, begin func(Meta), fn func(key, value []byt
 	})
 }
 
-// Dump prints a store file: metas, pages, entries; values only if asked for.
+// Dump prints a store file: metas, pages, entries; values only if asked for. Of Meta.Extra,
+// which may be secret, it prints the length.
 func Dump(w io.Writer, d disk.Disk, path string, values bool) error {
 	o, err := inspect(d, path)
 	if err != nil {
@@ -178,6 +180,9 @@ func Dump(w io.Writer, d disk.Disk, path string, values bool) error {
 		m := &o.slots[k]
 		fmt.Fprintf(out, "meta %d checkpoint=%d instance=%d installed=%v keys=%d digest=%v pages=%d height=%d\n",
 			k, m.ckpt, m.Applied, m.Installed, m.root.keys, m.root.sum, m.pages, m.height)
+	}
+	if b := o.m.blob; b.valid() {
+		fmt.Fprintf(out, "state page=%d pages=%d extra=%d bytes\n", b.page, b.pages, b.extraBytes)
 	}
 	if l, err := o.f.readFreeList(o.m); err != nil {
 		fmt.Fprintf(out, "lists: %v\n", err)

@@ -16,8 +16,13 @@ import (
 //	+0  magic 8 | +8 version u32 | +12 flags u32 (1: installed) | +16 checkpoint u64 | +24 applied u64
 //	+32 root pointer 40 | +72 height u32 | +76 pages u32 | +80 lists ref 16
 //	+96 state length u32 | +100 state | … | +4092 CRC32C of all before
+//
+// A checkpoint with a Meta.Extra has version 2, and in place of the state (extra.go)
+//
+//	+100 blob 20 | +120 length of Extra u32
 const (
 	metaVersion = 1
+	blobVersion = 2
 	metaState   = 100
 	metaCRC     = PageSize - 4
 
@@ -35,9 +40,10 @@ type Meta struct {
 	Applied   core.Instance // the instance after which this is the state
 	Installed bool          // it came by a snapshot, not from the own log
 	State     []byte        // the store's own bytes, at most MaxState
+	Extra     []byte        // more of them, at most MaxExtra; they cost pages in every checkpoint
 }
 
-// metaPage is a decoded meta slot.
+// metaPage is a decoded meta slot. If it has a blob, State and Extra are empty until that is read.
 type metaPage struct {
 	Meta
 	ckpt     uint64 // 0: the slot is bad
@@ -45,6 +51,7 @@ type metaPage struct {
 	height   int
 	pages    uint32
 	freeList ref
+	blob     stateBlob
 }
 
 func (m *metaPage) encode() []byte {
@@ -53,7 +60,6 @@ func (m *metaPage) encode() []byte {
 	}
 	b := make([]byte, PageSize)
 	copy(b, metaMagic)
-	le.PutUint32(b[8:], metaVersion)
 	if m.Installed {
 		le.PutUint32(b[12:], 1)
 	}
@@ -63,10 +69,37 @@ func (m *metaPage) encode() []byte {
 	le.PutUint32(b[72:], uint32(m.height))
 	le.PutUint32(b[76:], m.pages)
 	m.freeList.put(b[80:])
-	le.PutUint32(b[96:], uint32(len(m.State)))
-	copy(b[metaState:], m.State)
+	m.putState(b)
 	le.PutUint32(b[metaCRC:], checksum(b[:metaCRC]))
 	return b
+}
+
+// putState writes the state, or where it is, and the version that says which.
+func (m *metaPage) putState(b []byte) {
+	if !m.blob.valid() {
+		le.PutUint32(b[8:], metaVersion)
+		le.PutUint32(b[96:], uint32(len(m.State)))
+		copy(b[metaState:], m.State)
+		return
+	}
+	le.PutUint32(b[8:], blobVersion)
+	le.PutUint32(b[96:], uint32(m.blob.stateBytes))
+	copy(b[metaState:], le.AppendUint32(m.blob.append(nil), uint32(m.blob.extraBytes)))
+}
+
+// getState reads what putState wrote. It returns false for lengths or a blob that can't be.
+func (m *metaPage) getState(b []byte) bool {
+	n := le.Uint32(b[96:])
+	if n > MaxState {
+		return false
+	}
+	if le.Uint32(b[8:]) == metaVersion {
+		m.State = bytes.Clone(b[metaState : metaState+n])
+		return true
+	}
+	extra := le.Uint32(b[metaState+blobRefSize:])
+	m.blob = stateBlob{getBlobRef(b[metaState:]), int(n), int(extra)}
+	return m.blob.valid() && !m.blob.more && extra > 0 && extra <= MaxExtra
 }
 
 // decodeMeta reads a slot. Foreign bytes give an error, never a panic.
@@ -80,17 +113,15 @@ func decodeMeta(b []byte) (metaPage, error) {
 		return metaPage{}, fmt.Errorf("%w: it does not begin like one", ErrForeign)
 	case le.Uint32(b[metaCRC:]) != checksum(b[:metaCRC]):
 		return metaPage{}, fmt.Errorf("%w: checksum of a meta page", ErrDamaged)
-	case le.Uint32(b[8:]) != metaVersion:
-		return metaPage{}, fmt.Errorf("%w: version %d, this program reads %d; start the newer program", ErrNewer, le.Uint32(b[8:]), metaVersion)
+	case le.Uint32(b[8:]) != metaVersion && le.Uint32(b[8:]) != blobVersion:
+		return metaPage{}, fmt.Errorf("%w: version %d, this program reads up to %d; start the newer program", ErrNewer, le.Uint32(b[8:]), blobVersion)
 	}
 	m := metaPage{ckpt: le.Uint64(b[16:]), root: getPointer(b[32:]), height: int(le.Uint32(b[72:])),
 		pages: le.Uint32(b[76:]), freeList: getRef(b[80:])}
-	n := le.Uint32(b[96:])
-	if m.ckpt == 0 || n > MaxState || m.pages < firstPage || m.height > maxHeight || (m.height == 0) != (m.root.page == 0) {
+	if m.ckpt == 0 || !m.getState(b) || m.pages < firstPage || m.height > maxHeight || (m.height == 0) != (m.root.page == 0) {
 		return metaPage{}, fmt.Errorf("%w: a meta page that can't be", ErrDamaged)
 	}
-	m.Meta = Meta{Applied: core.Instance(le.Uint64(b[24:])), Installed: le.Uint32(b[12:])&1 != 0,
-		State: bytes.Clone(b[metaState : metaState+n])}
+	m.Applied, m.Installed = core.Instance(le.Uint64(b[24:])), le.Uint32(b[12:])&1 != 0
 	return m, nil
 }
 

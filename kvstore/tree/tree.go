@@ -85,6 +85,9 @@ func open(d disk.Disk, file disk.File, o Options) (*Tree, error) {
 	if t.freeList, err = t.f.readFreeList(t.newest()); err != nil {
 		return nil, err
 	}
+	if err := t.newest().readStateBlob(t.f); err != nil {
+		return nil, err
+	}
 	t.shortest = fileLength{t.newest().pages, t.size}
 	t.publishRoot()
 	return t, nil

@@ -188,8 +188,8 @@ func (h *history) forget() {
 func (h *history) agrees() error {
 	r := h.tree.Root()
 	defer r.Release()
-	if got := h.tree.Meta(); got.Applied != h.at || string(got.State) != string(metaOf(h.at).State) {
-		return fmt.Errorf("the checkpoint is of instance %d with state %q", got.Applied, got.State)
+	if got := h.tree.Meta(); got.Applied != h.at {
+		return fmt.Errorf("the checkpoint is of instance %d", got.Applied)
 	}
 	if h.held != nil {
 		if err := h.models[h.held.Meta().Applied].compare(h.held); err != nil {

@@ -1,6 +1,7 @@
 package treetest
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -154,7 +155,7 @@ func (m model) compare(r *tree.Root) error {
 	if n != 0 || c.Err() != nil {
 		return errors.Join(fmt.Errorf("backwards: %d keys are missing", n), c.Err())
 	}
-	return nil
+	return compareMeta(r.Meta())
 }
 
 // checked looks for what Check finds.
@@ -169,6 +170,18 @@ func checked(d disk.Disk) error {
 
 const path = "node.db"
 
+// extraSizes are the lengths of Meta.Extra, by instance: it comes, grows, goes and stays away.
+var extraSizes = [...]int{0, 10, 9000, 0, 0, 5000, 10}
+
 func metaOf(i core.Instance) tree.Meta {
-	return tree.Meta{Applied: i, State: fmt.Appendf(nil, "after %d", i)}
+	extra := bytes.Repeat([]byte{byte(i)}, extraSizes[i%core.Instance(len(extraSizes))])
+	return tree.Meta{Applied: i, State: fmt.Appendf(nil, "after %d", i), Extra: extra}
+}
+
+// compareMeta looks whether a checkpoint has what it was begun with.
+func compareMeta(got tree.Meta) error {
+	if want := metaOf(got.Applied); !bytes.Equal(got.State, want.State) || !bytes.Equal(got.Extra, want.Extra) {
+		return fmt.Errorf("the checkpoint of instance %d has the state %q and %d bytes more", got.Applied, got.State, len(got.Extra))
+	}
+	return nil
 }

@@ -1,0 +1,130 @@
+package kvstore
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
+)
+
+var tokenHash = []byte(strings.Repeat("hash", 8))
+
+// applyAs applies the updates of a user as one instance, and returns the code of the last.
+func applyAs(s *Store, user string, updates ...command.Update) command.Code {
+	var encoded [][]byte
+	for _, u := range updates {
+		encoded = append(encoded, command.Encode(command.UpdateAs{User: user, Update: u}))
+	}
+	return ResultOf(applyValue(s, core.EncodeBatch(encoded))[len(updates)-1]).Code
+}
+
+// addUsers adds root with a token, and alice with write on "a".
+func addUsers(t *testing.T, s *Store) {
+	require.Zero(t, applyAs(s, "root", command.AddUser{Name: "root"}, command.SetToken{User: "root", Hash: tokenHash}, set("a", "1"),
+		command.AddUser{Name: "alice"}, command.GrantRole{User: "alice", Grant: command.Grant{Role: command.RoleWrite, Prefix: "a"}}))
+}
+
+// lockedStore returns a store whose checkpoint, at a freeze point, has as many users as fit.
+func lockedStore(t *testing.T, d *simdisk.Mem) *Store {
+	s := onDisk(d, Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30})
+	addUsers(t, s)
+	for i := 0; applyAs(s, "root", command.AddUser{Name: fmt.Sprintf("%0128d", i)}) == command.CodeOK; i++ {
+	}
+	require.Greater(t, s.Policy().Size(), access.MaxBytes-200)
+	applyValue(s, core.CheckpointValue(1))
+	settle(s)
+	return s
+}
+
+func TestUsers_AViewKeepsItsPolicy(t *testing.T) {
+	eachKind(t, func(t *testing.T, create func(Options) *Store) {
+		s := create(Options{})
+		addUsers(t, s)
+		before := view(s)
+		require.Zero(t, applyAs(s, "root", command.RemoveUser{Name: "alice"}))
+		require.Equal(t, command.CodeDenied, applyAs(s, "alice", set("a", "2")))
+		get := command.QueryAs{User: "alice", Query: command.Get{Key: "a"}}
+		require.Equal(t, command.Answer{Value: []byte("1")}, before.Query(get))
+		require.Equal(t, command.Refused(command.CodeDenied, `alice is no user, and lacks the role read on "a"`), view(s).Query(get))
+		require.Equal(t, command.CodeDenied, before.Query(get.Query).Code)
+		require.NoError(t, s.Reset("old"))
+		require.True(t, s.Policy().Open())
+	})
+}
+
+func TestUsers_ACheckpointHasThoseOfItsInstance(t *testing.T) {
+	d := simdisk.NewMem(0)
+	s := lockedStore(t, d)
+	applyAs(s, "root", command.RemoveUser{Name: "alice"})
+	want := s.Policy()
+	require.True(t, s.Freeze())
+	applyAs(s, "root", command.SetToken{User: "root"})
+	settle(s)
+	require.NoError(t, s.Close())
+	require.Equal(t, want.Encode(), onDisk(d, Options{}).Policy().Encode())
+}
+
+// copyOf imports the checkpoint of from with a manifest, and returns the new store.
+func copyOf(t *testing.T, from *Store, manifest []byte, d *simdisk.Mem) *Store {
+	to := onDisk(d, Options{})
+	applyAs(to, "other", command.AddUser{Name: "other"})
+	in, err := to.Import(manifest)
+	require.NoError(t, err)
+	transfer(t, from.Export(), in, 100)
+	require.NoError(t, in.Finish())
+	require.NoError(t, to.Adopt(in))
+	return to
+}
+
+func TestUsers_AreInASnapshotAndItsDigest(t *testing.T) {
+	from := lockedStore(t, simdisk.NewMem(0))
+	manifest := from.Export().Manifest()
+	require.Less(t, len(manifest)+tree.MaxState, 64<<10, "it fits a chunk, whatever the meta is")
+	to := copyOf(t, from, manifest, simdisk.NewMem(0))
+	require.Equal(t, from.Policy().Encode(), to.Policy().Encode())
+	stats := from.Stats()
+	require.Equal(t, stats.ContentDigests, to.Stats().ContentDigests)
+	require.NotEqual(t, contentSum(stats.Keys, stats.Content, nil), stats.ContentDigests[0].Sum)
+}
+
+func TestWithoutUsers_LeavesNoHashInTheFile(t *testing.T) {
+	from, d := lockedStore(t, simdisk.NewMem(0)), simdisk.NewMem(0)
+	manifest, err := WithoutUsers(from.Export().Manifest())
+	require.NoError(t, err)
+	require.EqualValues(t, 1, manifest[0], "the version that older builds read")
+	to := copyOf(t, from, manifest, d)
+	require.True(t, to.Policy().Open())
+	require.Equal(t, view(from).Content(), view(to).Content())
+	f, err := d.Open("node.db")
+	require.NoError(t, err)
+	file := make([]byte, to.Stats().Tree.FileBytes)
+	_, err = f.ReadAt(file, 0)
+	require.NoError(t, err)
+	require.False(t, bytes.Contains(file, tokenHash))
+}
+
+// Builds may word a denial differently, and still have the same chain.
+func TestUsers_OnlyTheCodeOfADenialIsChained(t *testing.T) {
+	s := New(Options{})
+	addUsers(t, s)
+	want := newChainHasher()
+	want.value = s.Chain()
+	want.begin(s.Applied()+1, 1)
+	want.hashUpdate(command.Encode(command.UpdateAs{User: "alice", Update: set("b", "1")}), &outcome{Result: command.Result{Code: command.CodeDenied}}, "", nil, true)
+	want.end()
+	applyAs(s, "alice", set("b", "1"))
+	require.Equal(t, want.value, s.Chain())
+}
+
+func TestGrows_SeesThroughTheCaller(t *testing.T) {
+	require.True(t, grows(command.UpdateAs{Update: set("k", "v")}))
+	require.False(t, grows(command.UpdateAs{Update: command.SetToken{Hash: tokenHash}}))
+}
