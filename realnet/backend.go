@@ -7,7 +7,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/access"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/machine"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/service"
@@ -31,6 +33,15 @@ func (s *Server) Clock() core.Time { return machine.BootClock() }
 
 // Status is the newest published status, at most statusEvery old in a busy node.
 func (s *Server) Status() replica.Status { return *s.loop.published.Load() }
+
+// Version is the version that the cluster speaks, by the newest published status.
+func (s *Server) Version() byte { return s.loop.published.Load().Protocol.Version }
+
+// Policy returns the users and roles after the last instance that this node has applied.
+func (s *Server) Policy() *access.Policy { return s.store.Policy() }
+
+// Protection describes the node's TLS, and how far it is open.
+func (s *Server) Protection() client.Protection { return s.protection.describe(s.Policy().Open()) }
 
 // singleton reports whether this node is the only voter; before there is a cluster, by its file.
 func (s *Server) singleton() bool {

@@ -67,6 +67,7 @@ type Config struct {
 	// state.
 	ReadOnly bool
 
+	TLS       TLS
 	Functions command.Functions // user functions, the same on every node
 	Limits    guard.Limits
 	Log       *slog.Logger // nil: discarded
@@ -104,7 +105,7 @@ func bySeat(a, b peer.Node) int {
 // anything is.
 func (c *Config) prepare() error {
 	c.Limits.SetDefaults()
-	c.Limits.ReserveDescriptors()
+	c.Limits.ReserveDescriptors(c.TLS.ports())
 	c.LeasePeriod = cmp.Or(c.LeasePeriod, core.DefaultLease)
 	orDefault64(&c.StoreCache, DefaultStoreCache)
 	if c.RetentionBytes < 0 {
@@ -123,6 +124,8 @@ func (c *Config) prepare() error {
 		return fmt.Errorf("realnet: the cluster id has %d bytes, at most %d are allowed", len(c.ClusterID), handshake.MaxName)
 	case c.Home == "" && c.Disk == nil:
 		return fmt.Errorf("realnet: node %q has no home directory", c.Name)
+	case c.TLS.Paths.Cert == "" && (c.TLS.Service || c.TLS.Admin):
+		return fmt.Errorf("realnet: node %q shall speak TLS, and has no certificate", c.Name)
 	case c.self() < 0:
 		return fmt.Errorf("realnet: node %q is not one of the cluster's nodes", c.Name)
 	}

@@ -12,7 +12,8 @@
 //	              peer <----messages--- |  loop   | --jobs--> workers (sync, apply, ...)
 //	              admin <---status----- +---------+
 //
-// The ports share package guard (limits, connection slots, warnings) and package meter (histograms).
+// The ports share package guard (limits, connection slots, warnings, the audit) and package meter
+// (histograms). Under TLS package tlsport stands in front of each, and tells it the caller's identity.
 //
 // # The way of a write
 //
@@ -48,6 +49,7 @@
 // # Reading order
 //
 //	config, server, listen        the configuration; start and stop
+//	protection, protectionlog     TLS on the ports; what the node says of certificates and users
 //	mailbox, loop, workers        the way of every input
 //	backend, orders, backup       what packages service and admin ask of the node
 //	disks, splitdisk, resources   directories, disk space and memory

@@ -75,7 +75,7 @@ func TestControl_OrdersMustNameTheCluster(t *testing.T) {
 	code, body = post(t, master, "ricky", "/handover?to="+tr.nodes[other].Name)
 	require.Equal(t, http.StatusOK, code, body)
 	nettest.Eventually(t, "the named master", func() bool { return tr.servers[other].Status().Serving })
-	for _, line := range []string{"order of an operator refused", "order of an operator carried out", "datacentre west: waived true"} {
+	for _, line := range []string{`msg=audit order="locality north waived=true" user=anonymous from=127.0.0.1:`, "outcome=failed", "outcome=done"} {
 		require.Contains(t, tr.logs.String(), line)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/machine"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/service"
@@ -33,6 +34,8 @@ type Server struct {
 	peers   *peer.Transport
 	service *service.Service
 	admin   *admin.Server // listens only if the node has an admin port
+
+	protection *protection
 
 	logDisk   disk.Disk
 	storeDisk disk.Disk
@@ -55,6 +58,10 @@ func Start(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{cfg: cfg, done: make(chan struct{}), mail: newMailbox(cfg.Limits)}
+	var err error
+	if s.protection, err = openProtection(&s.cfg); err != nil {
+		return nil, err
+	}
 	ls, err := s.listen()
 	if err != nil {
 		return nil, err
@@ -151,6 +158,7 @@ func (s *Server) start(ls *listeners) {
 	s.cfg.Log, s.endLog = machine.StartAsyncLog(s.cfg.Log)
 	s.backups = newBackups(s.storeDisk)
 	s.clientAddrs, s.peerAddrs = addrsOf(ls.client), addrsOf(ls.peer)
+	s.protection.wrap(ls)
 	s.workers = startWorkers(s.mail.putFinished)
 	s.loop = newLoop(s.replica, s.mail, s.workers, machine.BootClock, s.cfg.Log)
 	s.loop.store, s.loop.answer = s.store, deliverAnswers
@@ -159,6 +167,7 @@ func (s *Server) start(ls *listeners) {
 	s.cfg.Log.Info("node started", "node", s.cfg.Name, "cluster", s.cfg.ClusterID,
 		"clients", fmt.Sprint(s.clientAddrs), "peers", fmt.Sprint(s.peerAddrs), "lease", s.cfg.LeasePeriod)
 	go s.watchFiles()
+	go s.watchProtection()
 	go s.workers.watchHangs(&hangLogger{log: s.cfg.Log, node: s.cfg.Name})
 	go func() {
 		s.finish(s.loop.run())
@@ -168,7 +177,8 @@ func (s *Server) start(ls *listeners) {
 // startPeers connects the loop to the other nodes.
 func (s *Server) startPeers(listeners []net.Listener) {
 	c := &s.cfg
-	cfg := &peer.Config{ClusterID: c.ClusterID, Name: c.Name, Nodes: c.Nodes, LeasePeriod: c.LeasePeriod, Limits: c.Limits, Log: c.Log}
+	cfg := &peer.Config{ClusterID: c.ClusterID, Name: c.Name, Nodes: c.Nodes, LeasePeriod: c.LeasePeriod,
+		Dialer: s.protection.peerDialer(), Limits: c.Limits, Log: c.Log}
 	s.peers = peer.NewTransport(cfg, s.Status().Incarnation, listeners, s.mail.putMessages, s.loop.meet)
 	s.peers.SetDirectory(s.loop.directory)
 	s.peers.Start()
@@ -179,11 +189,13 @@ func (s *Server) startPeers(listeners []net.Listener) {
 // starts, because the first client may already ask for the members.
 func (s *Server) startServices(ls *listeners) {
 	c := &s.cfg
+	audit := guard.NewAudit(c.Log)
 	s.service = service.New(service.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly,
-		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.Log,
+		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.Log, Audit: audit,
 		Singleton: s.singleton, Members: func() client.Membership { return s.admin.Membership() }}, s, ls.client)
 	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Name: c.Name,
-		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleTurn, Limits: c.Limits, Log: c.Log}, s, s.peers, s.service)
+		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleTurn, Limits: c.Limits, Log: c.Log,
+		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, Audit: audit}, s, s.peers, s.service)
 	s.service.Start()
 	if len(ls.admin) > 0 {
 		s.admin.Start(ls.admin[0])

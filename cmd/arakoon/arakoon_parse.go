@@ -1,9 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
+
+	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
 
 // arakoonInvocation is what Arakoon's own arguments ask for.
@@ -19,10 +23,9 @@ type arakoonInvocation struct {
 	value      string
 	hasValue   bool
 	dumpValues bool
+	tls        certs.Paths
+	tlsVersion uint16 // the lowest; 0: the configuration's
 }
-
-// defaultConfig is where Arakoon looks for its configuration.
-const defaultConfig = "cfg/arakoon.ini"
 
 // parseArakoon processes Arakoon's own arguments from left to right: the last
 // action counts, the arguments of an option follow it directly.
@@ -87,11 +90,28 @@ func (c *arakoonInvocation) applyOption(o *arakoonOption, args []string) error {
 		c.value, c.hasValue = args[0], true
 	case "-dump-values":
 		c.dumpValues = true
+	case "-tls-ca-cert":
+		c.tls.CA = args[0]
+	case "-tls-cert":
+		c.tls.Cert = args[0]
+	case "-tls-key":
+		c.tls.Key = args[0]
+	case "-tls-version":
+		var ok bool
+		if c.tlsVersion, ok = certs.ParseVersion(args[0]); !ok {
+			return &usageError{fmt.Sprintf("wrong argument '%s'; option '%s' expects one of: 1.0 1.1 1.2 1.3.", args[0], o.name)}
+		}
 	case "-start":
 	default:
 		panic("arakoon: a modifier without a meaning: " + o.name)
 	}
 	return nil
+}
+
+// overrideTLS puts the options about TLS in place of the configuration's.
+func (c *arakoonInvocation) overrideTLS(cfg *ini.Config) error {
+	cfg.TLS.Protocol.MinVersion = cmp.Or(c.tlsVersion, cfg.TLS.Protocol.MinVersion)
+	return overrideTLS(cfg, c.tls)
 }
 
 // printArakoonUsage prints the list of options, as -help and a wrong usage do.

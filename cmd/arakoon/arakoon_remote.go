@@ -31,7 +31,11 @@ func (a *app) remoteAction(ctx context.Context, call *arakoonInvocation) error {
 	if err != nil {
 		return err
 	}
-	r, err := dialRemote(ctx, args[0], &ini.Node{Name: args[1] + ":" + args[2], IPs: []string{args[1]}, ClientPort: port}, arakoonTimeout)
+	cfg := &ini.Config{ClusterID: args[0], TLS: ini.TLS{AnyNode: true}}
+	if err := call.overrideTLS(cfg); err != nil {
+		return err
+	}
+	r, err := dialRemote(ctx, cfg, &ini.Node{Name: args[1] + ":" + args[2], IPs: []string{args[1]}, ClientPort: port}, arakoonTimeout)
 	if err != nil {
 		return err
 	}

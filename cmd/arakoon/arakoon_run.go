@@ -105,10 +105,16 @@ func (c *arakoonInvocation) cluster() (cfg *ini.Config, node string, err error) 
 		// Arakoon's order of arguments: cluster_id ip port.
 		const only = "node"
 		cfg, err := fromEndpoints(c.args[0], []string{only + "=" + net.JoinHostPort(c.args[1], c.args[2])})
-		return cfg, only, err
+		if err != nil {
+			return nil, "", err
+		}
+		cfg.TLS.AnyNode = true
+		return cfg, only, c.overrideTLS(cfg)
 	}
-	cfg, _, err = ini.LoadClient(c.config)
-	return cfg, "", err
+	if cfg, _, err = ini.LoadClient(c.config); err != nil {
+		return nil, "", err
+	}
+	return cfg, "", c.overrideTLS(cfg)
 }
 
 // arakoonRun is one client action.

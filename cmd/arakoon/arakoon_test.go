@@ -23,7 +23,7 @@ func TestArakoonOptionsAreWhole(t *testing.T) {
 		}
 		args := make([]string, len(o.args))
 		for i := range args {
-			args[i] = "1"
+			args[i] = map[argKind]string{argInt: "1", argString: "1.2"}[o.args[i]]
 		}
 		_, err := parseArakoon(append([]string{o.name}, args...))
 		require.NoError(t, err, "modifier %s has a meaning", o.name)

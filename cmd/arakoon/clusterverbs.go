@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -144,17 +145,19 @@ func (a *app) statusVerb() *cobra.Command {
 listener if that can be reached, else what the client port tells. The nodes are the
 cluster's members; a warning says where the configuration differs.
 Two nodes with the same AT must show the same DIGEST; it is left out where it would take
-long: more than 100,000 keys, or 64 MiB. Without a serving master the exit code is 5.`,
+long: more than 100,000 keys, or 64 MiB. Below the table it says how many days the
+certificates have left, and to whom the cluster is open. Without a serving master the
+exit code is 5.`,
 		Example: `  arakoon status
   arakoon status --output json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withMembers(cmd.Context(), nil, func(ctx context.Context, c *client.Client, cfg *ini.Config) error {
+			return a.withSurvey(cmd.Context(), nil, func(ctx context.Context, c *client.Client, cfg *ini.Config, s *members.Survey) error {
 				nodes, err := chosenNodes(cfg, nil)
 				if err != nil {
 					return err
 				}
-				return a.printStatus(nodeStatuses(ctx, c, cfg.ClusterID, nodes, false))
+				return a.printStatus(nodeStatuses(ctx, c, cfg, nodes, false), s.Protections())
 			})
 		},
 	}
@@ -170,14 +173,14 @@ type nodeStatus struct {
 }
 
 // nodeStatuses asks nodes, all at once. Brief answers have no digests.
-func nodeStatuses(ctx context.Context, c *client.Client, cluster string, nodes []*ini.Node, brief bool) []nodeStatus {
+func nodeStatuses(ctx context.Context, c *client.Client, cfg *ini.Config, nodes []*ini.Node, brief bool) []nodeStatus {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
 	all := make([]nodeStatus, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {
 		wg.Go(func() {
-			all[i] = statusOf(ctx, cluster, n, brief)
+			all[i] = statusOf(ctx, cfg, n, brief)
 			if errors.Is(all[i].err, adminport.ErrOwnMachine) || errors.Is(all[i].err, adminport.ErrNone) {
 				all[i] = askStatus(ctx, c, n.Name)
 			}
@@ -190,12 +193,12 @@ func nodeStatuses(ctx context.Context, c *client.Client, cluster string, nodes [
 
 // statusOf asks the admin port. A node that needs too long to read its state for the
 // digest is there all the same.
-func statusOf(ctx context.Context, cluster string, n *ini.Node, brief bool) nodeStatus {
-	page, err := adminport.Status(ctx, cluster, n, true)
+func statusOf(ctx context.Context, cfg *ini.Config, n *ini.Node, brief bool) nodeStatus {
+	page, err := adminport.Status(ctx, cfg, n, true)
 	if err != nil || brief {
 		return nodeStatus{page, err == nil, err}
 	}
-	if page, err := adminport.Status(ctx, cluster, n, false); err == nil {
+	if page, err := adminport.Status(ctx, cfg, n, false); err == nil {
 		return nodeStatus{page, true, nil}
 	}
 	return nodeStatus{page, true, nil}
@@ -226,8 +229,11 @@ func askStatus(ctx context.Context, c *client.Client, name string) nodeStatus {
 	return s
 }
 
-func (a *app) printStatus(all []nodeStatus) error {
+func (a *app) printStatus(all []nodeStatus, protections []members.Protection) error {
 	err := error(&silentError{fmt.Errorf("no node serves as master: %w", client.ErrNoMaster)})
+	if !slices.ContainsFunc(all, func(s nodeStatus) bool { return exitCode(s.err) != exitDenied }) {
+		err = &silentError{all[0].err} // nothing is known of a master
+	}
 	var list []object
 	t := a.table("NODE", "ROLE", "MASTER", "COMMIT", "APPLIED", "AT", "KEYS", "DIGEST", "VERSION", "NOTE")
 	for _, s := range all {
@@ -253,7 +259,20 @@ func (a *app) printStatus(all []nodeStatus) error {
 	if a.isJSON() {
 		return errors.Join(a.jsonList("nodes", list), err)
 	}
-	return errors.Join(t.end(), a.printIncarnation(all), err)
+	return errors.Join(t.end(), a.printProtection(protections), a.printIncarnation(all), err)
+}
+
+// printProtection prints how the nodes are protected; in plain output to standard error, past the rows.
+func (a *app) printProtection(all []members.Protection) error {
+	w, lines := a.stdout, protectionLines(all)
+	if a.flags.output != outputTable {
+		w = a.stderr
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	_, err := fmt.Fprintf(w, "\n%s\n", strings.Join(lines, "\n"))
+	return err
 }
 
 // nodesByCluster names the nodes of each cluster incarnation.

@@ -12,18 +12,23 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/offline"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/tlssetup"
+	"github.com/openvstorage/arakoon-go/realnet/authority"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
 func (a *app) devVerb() *cobra.Command {
 	var once bool
-	var dir string
-	var lease time.Duration
+	var o devOptions
 	c := &cobra.Command{
 		Use:   "dev",
 		Short: "run a cluster of three nodes on this machine",
 		Long: `Run a cluster of three nodes on this machine, three processes on free ports of
 loopback, until ctrl-C. The data stays in the folder, and the next run goes on with
 it. Nothing is restarted by itself: kill a node and watch.
+
+Nodes and clients speak TLS, with certificates in that folder. The admin ports speak
+plain HTTP too, for browsers.
 
 With --once it makes a tour by itself: it starts the cluster, writes, reads, kills the
 master with SIGKILL, writes and reads again through the new one, restarts the dead
@@ -36,24 +41,32 @@ what went wrong.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a.flush = a.spoolOutputs()
 			if once {
-				return a.tour(cmd.Context(), dir, lease)
+				return a.tour(cmd.Context(), o)
 			}
-			return a.dev(cmd.Context(), dir, lease)
+			return a.dev(cmd.Context(), o)
 		},
 	}
 	c.Flags().BoolVar(&once, "once", false, "make the tour unattended and end")
-	c.Flags().StringVar(&dir, "dir", "", "folder of the data (default: arakoon-dev in the folder for temporary files; with --once a new one that is removed)")
-	c.Flags().DurationVar(&lease, "lease", 2*time.Second, "lease period of a new cluster")
+	c.Flags().StringVar(&o.dir, "dir", "", "folder of the data (default: arakoon-dev in the folder for temporary files; with --once a new one that is removed)")
+	c.Flags().DurationVar(&o.lease, "lease", 2*time.Second, "lease period of a new cluster")
+	c.Flags().BoolVar(&o.clearText, "clear-text", false, "a new cluster speaks no TLS, for clients that can't")
 	return c
 }
 
+// devOptions are the flags of dev.
+type devOptions struct {
+	dir       string
+	lease     time.Duration
+	clearText bool
+}
+
 // openCluster prepares a cluster of processes of this same binary, none of which runs.
-func openCluster(dir string, lease time.Duration) (*cluster.Cluster, error) {
+func openCluster(o devOptions) (*cluster.Cluster, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	c, err := cluster.Open(cluster.Options{Dir: dir, Lease: lease, Binary: self, Env: []string{selfEnv}})
+	c, err := cluster.Open(cluster.Options{Dir: o.dir, Lease: o.lease, TLS: !o.clearText, PlainAdmin: true, Binary: self, Env: []string{selfEnv}})
 	if err != nil {
 		return nil, err
 	}
@@ -62,22 +75,34 @@ func openCluster(dir string, lease time.Duration) (*cluster.Cluster, error) {
 			return nil, errors.Join(err, fmt.Errorf("%s runs already in %s: stop it first, or take another --dir", n.Name, c.Dir()))
 		}
 	}
-	return c, nil
+	return c, renewIfDue(c)
+}
+
+// renewIfDue keeps a cluster to try things with from ever asking for new certificates.
+func renewIfDue(c *cluster.Cluster) error {
+	if c.Config().TLS.CA == "" {
+		return nil
+	}
+	ca, err := c.Authority()
+	if err == nil && certs.DaysLeft(ca.End()) <= certs.WarnDays {
+		_, err = ca.Renew(tlssetup.EndAfter(authority.DefaultDays))
+	}
+	return err
 }
 
 // selfEnv is set for the nodes that this binary starts.
 const selfEnv = "ARAKOON_CHILD=1"
 
 // dev runs a cluster until ctrl-C.
-func (a *app) dev(ctx context.Context, dir string, lease time.Duration) (err error) {
-	if dir == "" {
-		dir = filepath.Join(os.TempDir(), "arakoon-dev")
+func (a *app) dev(ctx context.Context, o devOptions) (err error) {
+	if o.dir == "" {
+		o.dir = filepath.Join(os.TempDir(), "arakoon-dev")
 	}
 	place := "their data is in"
-	if _, err := os.Stat(filepath.Join(dir, "cluster.ini")); err == nil {
+	if _, err := os.Stat(filepath.Join(o.dir, "cluster.ini")); err == nil {
 		place = "they go on with the data in"
 	}
-	c, err := openCluster(dir, lease)
+	c, err := openCluster(o)
 	if err != nil {
 		return err
 	}

@@ -20,11 +20,12 @@
 //
 // The files, in reading order:
 //
-//	all verbs        main.go, root.go, exit.go, input.go, output.go, version.go
+//	all verbs        main.go, root.go, app.go, connect.go, exit.go, input.go, output.go, version.go
 //	running a node   server.go, refuse.go, fileadvice.go, logging.go, spool.go, crash.go
 //	keys and values  dataverbs.go, listverbs.go, sequenceverb.go, quoted.go
 //	dumps            dump.go, loadverb.go, target.go
 //	the cluster      clusterverbs.go, order.go, masterverbs.go, localityverbs.go, memberverbs.go
+//	TLS and roles    tlsverbs.go, tlsshow.go, userverbs.go
 //	one node         nodeverbs.go, nodestatus.go, remote.go
 //	files, offline   logverb.go, storeverbs.go, proveverb.go
 //	a local cluster  dev.go, tour.go

@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
@@ -22,6 +23,7 @@ const (
 	exitAssertion   = 4
 	exitUnavailable = 5
 	exitUnknown     = 6 // timed out, or the outcome is unknown
+	exitDenied      = 7 // a role is missing, or TLS refuses
 	exitLimit       = 8
 	exitIntegrity   = 9 // damage was found
 	exitInterrupted = 130
@@ -51,6 +53,8 @@ func exitCode(err error) int {
 		return config.Code
 	case errors.Is(err, errIntegrity):
 		return exitIntegrity
+	case errors.Is(err, client.ErrDenied), errors.As(err, new(*certs.Error)):
+		return exitDenied
 	case errors.Is(err, client.ErrNotFound):
 		return exitNotFound
 	case errors.Is(err, client.ErrAssertionFailed):
@@ -84,6 +88,8 @@ func nextStep(err error) string {
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return "read the key to see whether the update happened before you repeat it"
+	case errors.Is(err, client.ErrDenied) && !errors.As(err, new(*adminport.Refusal)):
+		return "arakoon role ls shows your roles; an admin grants more with arakoon role grant"
 	case errors.Is(err, context.Canceled):
 		return "" // the user has interrupted it
 	case errors.As(err, &call) && errors.Is(err, client.ErrNoMaster) && !call.Answered():

@@ -54,7 +54,7 @@ func (a *app) localityShowVerb() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return a.printLocality(nodeStatuses(ctx, c, cfg.ClusterID, nodes, true))
+				return a.printLocality(nodeStatuses(ctx, c, cfg, nodes, true))
 			})
 		},
 	}

@@ -89,14 +89,11 @@ func (a *app) printMembers(ms *client.Membership) error {
 }
 
 func memberCells(m *client.Member) []string {
-	votes, id := "no", "-"
-	if m.Votes {
-		votes = "yes"
-	}
+	id := "-"
 	if m.Voter {
 		id = strconv.FormatUint(m.ID, 10)
 	}
-	return []string{m.Name, votes, id, cmp.Or(m.Disk, "-"), cmp.Or(strings.Join(m.Addresses(), ","), "-"), cmp.Or(m.Datacentre, "-"), m.Note}
+	return []string{m.Name, yesNo(m.Votes), id, cmp.Or(m.Disk, "-"), cmp.Or(strings.Join(m.Addresses(), ","), "-"), cmp.Or(m.Datacentre, "-"), m.Note}
 }
 
 // howOrdersEnd is the same for all changes of members.

@@ -41,7 +41,7 @@ whose admin port can't be reached from here there is less to tell. With --watch 
 				ask := func() []nodeStatus {
 					ctx, cancel := context.WithTimeout(cmd.Context(), a.flags.timeout)
 					defer cancel()
-					return nodeStatuses(ctx, c, cfg.ClusterID, nodes, true)
+					return nodeStatuses(ctx, c, cfg, nodes, true)
 				}
 				if watch {
 					return a.watchNodes(cmd.Context(), ask)

@@ -48,7 +48,10 @@ func (a *app) withNode(ctx context.Context, name string, f func(r *remote) error
 	if err != nil {
 		return err
 	}
-	r, err := dialRemote(ctx, cfg.ClusterID, n, a.flags.timeout)
+	r, err := dialRemote(ctx, cfg, n, a.flags.timeout)
+	if exitCode(err) == exitDenied {
+		return err
+	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", client.ErrUnavailable, err)
 	}
@@ -79,7 +82,7 @@ print its checks. A node that isn't ready, or isn't there, ends with exit code 5
 			if level != "" {
 				q.Set("level", level)
 			}
-			return a.printHealth(adminport.Ask(ctx, cfg.ClusterID, http.MethodGet, n, "/readyz?"+q.Encode()))
+			return a.printHealth(adminport.Ask(ctx, cfg, http.MethodGet, n, "/readyz?"+q.Encode()))
 		},
 	}
 	c.Flags().StringVar(&level, "level", "", "local: can it answer from its own state?")

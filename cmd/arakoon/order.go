@@ -22,12 +22,12 @@ func order(ctx context.Context, cfg *ini.Config, path string) (node string, err 
 		if n.Learner || n.Witness || n.AdminPort == 0 {
 			continue
 		}
-		_, err := adminport.Ask(ctx, cfg.ClusterID, http.MethodPost, n, path)
+		_, err := adminport.Ask(ctx, cfg, http.MethodPost, n, path)
 		if err == nil {
 			return n.Name, nil
 		}
 		var refused *adminport.Refusal
-		if errors.As(err, &refused) && refused.Status == http.StatusBadRequest {
+		if errors.As(err, &refused) && (refused.Status == http.StatusBadRequest || errors.Is(err, client.ErrDenied)) {
 			return "", err // it would be wrong everywhere
 		}
 		if refused != nil && refused.Reason == core.ReasonNotMaster.String() {

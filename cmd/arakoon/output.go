@@ -177,3 +177,18 @@ func (r *rows) end() error {
 	}
 	return r.tabs.Flush()
 }
+
+// endList ends a list that was given to t row by row: as JSON if that is asked for.
+func (a *app) endList(t *rows, name string, list []object) error {
+	if a.isJSON() {
+		return a.jsonList(name, list)
+	}
+	return t.end()
+}
+
+func yesNo(on bool) string {
+	if on {
+		return "yes"
+	}
+	return "no"
+}

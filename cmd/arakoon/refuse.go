@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
 
@@ -150,6 +151,10 @@ func startError(cfg *ini.Config, n *ini.Node, err error) error {
 		return refusef(refuseConfigured, "%w; node %s has the same directory: give each its own", err, nodeSharingDir(cfg, n))
 	case errors.Is(err, disk.ErrLocked):
 		return refusef(refuseConfigured, "Could not get the required lock at %s, this node must already be running in another process: %w; stop that one first", n.TLogDir, err)
+	case errors.Is(err, realnet.ErrCertificate) && errors.Is(err, os.ErrNotExist):
+		return refusef(refuseConfigured, "%w; copy it here from where arakoon tls has made it", err)
+	case errors.Is(err, realnet.ErrCertificate):
+		return &refusal{refuseConfigured, withFileAdvice(err)}
 	case errors.Is(err, replica.ErrConfiguration):
 		return &refusal{refuseConfigured, err}
 	case errors.Is(err, syscall.EADDRINUSE):

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -31,18 +32,23 @@ type remote struct {
 const dialTimeout = 5 * time.Second
 
 // dialRemote connects to the first address of a node that answers, each within timeout.
-func dialRemote(ctx context.Context, cluster string, n *ini.Node, timeout time.Duration) (*remote, error) {
+func dialRemote(ctx context.Context, cfg *ini.Config, n *ini.Node, timeout time.Duration) (*remote, error) {
+	d, err := cfg.ClientDialer()
+	if err != nil {
+		return nil, err
+	}
 	var errs []error
-	d := net.Dialer{Timeout: min(dialTimeout, timeout)}
 	for _, ip := range n.IPs {
-		nc, err := d.DialContext(ctx, "tcp", net.JoinHostPort(ip, strconv.Itoa(n.ClientPort)))
+		limited, cancel := context.WithTimeout(ctx, min(dialTimeout, timeout))
+		nc, err := d.Dial(limited, n.Name, net.JoinHostPort(ip, strconv.Itoa(n.ClientPort)))
+		cancel()
 		if err != nil {
 			errs = append(errs, err)
 			continue
 		}
 		r := &remote{nc: nc, r: bufio.NewReader(nc), label: "node " + n.Name}
 		r.release = context.AfterFunc(ctx, func() { _ = nc.Close() }) // ends reads and writes
-		if err := r.greet(cluster, timeout); err != nil {
+		if err := r.greet(cfg.ClusterID, timeout); err != nil {
 			r.close()
 			errs = append(errs, err)
 			continue
@@ -61,8 +67,10 @@ func (r *remote) greet(cluster string, timeout time.Duration) error {
 	if _, err := r.nc.Write(wire.AppendCommand(wire.AppendPrologue(nil, cluster), wire.OpWhoMaster)); err != nil {
 		return err
 	}
-	_, err := wire.ReadReply(r.r, wire.OpWhoMaster)
-	switch {
+	reply, err := wire.ReadReply(r.r, wire.OpWhoMaster)
+	switch mistake := client.TLSMistake(reply.Err, err); {
+	case mistake != nil:
+		return mistake
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return context.DeadlineExceeded
 	case err != nil:
@@ -102,7 +110,12 @@ func (r *remote) connectionError(ctx context.Context, err error) error {
 	return fmt.Errorf("%s: %w", r.label, err)
 }
 
-func (r *remote) refused(e *command.Error) error { return fmt.Errorf("%s: %w", r.label, e) }
+func (r *remote) refused(e *command.Error) error {
+	if e.Code == command.CodeDenied {
+		return fmt.Errorf("%s: %w: %s", r.label, client.ErrDenied, e.Message)
+	}
+	return fmt.Errorf("%s: %w", r.label, e)
+}
 
 // do sends a command whose answer has no result.
 func (r *remote) do(ctx context.Context, op wire.Op, request []byte) error {

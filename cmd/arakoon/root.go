@@ -2,41 +2,12 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"net"
 	"os"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
-	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
-
-// Environment variables that stand in for flags.
-const (
-	envConfig    = "ARAKOON_CONFIG"
-	envCluster   = "ARAKOON_CLUSTER"
-	envEndpoints = "ARAKOON_ENDPOINTS"
-)
-
-// defaultTimeout bounds a client verb: an election at the default lease fits in.
-const defaultTimeout = 30 * time.Second
-
-// flags are those of all verbs.
-type flags struct {
-	config    string
-	cluster   string
-	endpoints []string
-	timeout   time.Duration
-	output    string
-	hex       bool
-	base64    bool
-}
 
 // helpTemplate puts the examples first.
 const helpTemplate = `{{with (or .Long .Short)}}{{. | trimTrailingWhitespaces}}
@@ -83,6 +54,9 @@ arakoon -help lists them.`,
 	f.StringVar(&a.flags.config, "config", os.Getenv(envConfig), "the cluster's INI file (or "+envConfig+")")
 	f.StringVar(&a.flags.cluster, "cluster", os.Getenv(envCluster), "the cluster id, with --endpoints instead of --config")
 	f.StringSliceVar(&a.flags.endpoints, "endpoints", nil, "NODE=HOST:PORT,... (or "+envEndpoints+")")
+	f.StringVar(&a.flags.tls.CA, "tls-ca-cert", os.Getenv(envCA), "file of the cluster's CA, which switches TLS on (or "+envCA+")")
+	f.StringVar(&a.flags.tls.Cert, "tls-cert", os.Getenv(envCert), "file of your certificate, in place of the configuration's (or "+envCert+")")
+	f.StringVar(&a.flags.tls.Key, "tls-key", os.Getenv(envKey), "file of its key; for NAME.crt the default is NAME.key (or "+envKey+")")
 	f.DurationVar(&a.flags.timeout, "timeout", defaultTimeout, "how long to wait for an answer")
 	f.StringVarP(&a.flags.output, "output", "o", outputTable, "table, plain (tab separated), json, or jsonl (lists: one object per line)")
 	f.BoolVar(&a.flags.hex, "hex", false, "keys and values are hexadecimal")
@@ -91,6 +65,7 @@ arakoon -help lists them.`,
 	root.AddCommand(a.dataVerbs()...)
 	root.AddCommand(a.clusterVerbs()...)
 	root.AddCommand(a.clusterVerb(), a.masterVerb(), a.memberVerb(), a.nodeVerb(), a.storeVerb(), a.logVerb(), a.versionVerb())
+	root.AddCommand(a.tlsVerb(), a.userVerb(), a.roleVerb())
 	requireSubverbs(root)
 	a.trackVerbStart(root)
 	return root
@@ -151,120 +126,4 @@ func (a *app) checkFlags(c *cobra.Command) error {
 		return fmt.Errorf("--timeout %v: it must be positive", a.flags.timeout)
 	}
 	return nil
-}
-
-// clientConfig finds the cluster: flags count before the environment, and both
-// before the file where Arakoon looks.
-func (a *app) clientConfig() (*ini.Config, error) {
-	endpoints := a.flags.endpoints
-	if e := os.Getenv(envEndpoints); len(endpoints) == 0 && a.flags.config == "" && e != "" {
-		endpoints = strings.Split(e, ",")
-	}
-	if len(endpoints) > 0 {
-		return fromEndpoints(a.flags.cluster, endpoints)
-	}
-	path := a.flags.config
-	if path == "" {
-		if _, err := os.Stat(defaultConfig); err != nil {
-			return nil, &usageError{"which cluster? Give --config FILE, or --cluster ID with --endpoints NODE=HOST:PORT,..."}
-		}
-		path = defaultConfig
-	}
-	cfg, warnings, err := ini.LoadClient(path)
-	a.warn(warnings)
-	if id := a.flags.cluster; err == nil && id != "" && id != os.Getenv(envCluster) && id != cfg.ClusterID {
-		return nil, &usageError{fmt.Sprintf("--cluster %s: %s is of cluster %s; give the --endpoints of %[1]s, or its --config", id, path, cfg.ClusterID)}
-	}
-	return cfg, err
-}
-
-// fromEndpoints makes a configuration of the flags.
-func fromEndpoints(cluster string, endpoints []string) (*ini.Config, error) {
-	if cluster == "" {
-		return nil, &usageError{"--endpoints needs the cluster id: --cluster ID"}
-	}
-	cfg := &ini.Config{ClusterID: cluster}
-	for _, e := range endpoints {
-		name, address, found := strings.Cut(e, "=")
-		host, port, err := net.SplitHostPort(address)
-		number, perr := strconv.ParseUint(port, 10, 16)
-		if !found || name == "" || err != nil || perr != nil {
-			return nil, &usageError{fmt.Sprintf("--endpoints %s: write NODE=HOST:PORT, with the node's name as in its configuration", e)}
-		}
-		cfg.Nodes = append(cfg.Nodes, ini.Node{Name: name, IPs: []string{host}, ClientPort: int(number)})
-	}
-	return cfg, nil
-}
-
-// newClient connects to the cluster of cfg.
-func (a *app) newClient(cfg *ini.Config) (*client.Client, error) {
-	c := client.Config{Cluster: cfg.ClusterID, PageTimeout: a.flags.timeout}
-	for _, n := range cfg.Nodes {
-		node := client.Node{Name: n.Name}
-		for _, ip := range n.IPs {
-			node.Addresses = append(node.Addresses, net.JoinHostPort(ip, strconv.Itoa(n.ClientPort)))
-		}
-		c.Nodes = append(c.Nodes, node)
-	}
-	return client.New(c)
-}
-
-// withClient runs f with a client of the cluster, within the time-out.
-func (a *app) withClient(ctx context.Context, f func(ctx context.Context, c *client.Client, cfg *ini.Config) error) error {
-	return a.withConnection(func(c *client.Client, cfg *ini.Config) error {
-		ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
-		defer cancel()
-		return f(ctx, c, cfg)
-	})
-}
-
-// withConnection runs f with a client of the cluster. The time-out is for f to count.
-func (a *app) withConnection(f func(c *client.Client, cfg *ini.Config) error) error {
-	cfg, err := a.clientConfig()
-	if err != nil {
-		return err
-	}
-	return a.connected(cfg, f)
-}
-
-func (a *app) connected(cfg *ini.Config, f func(c *client.Client, cfg *ini.Config) error) error {
-	c, err := a.newClient(cfg)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = c.Close() }() // the answer is there already
-	return f(c, cfg)
-}
-
-// survey asks the nodes of the configuration for the members.
-func (a *app) survey(ctx context.Context) (*ini.Config, *members.Survey, error) {
-	file, err := a.clientConfig()
-	if err != nil {
-		return nil, nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
-	defer cancel()
-	return file, members.RunSurvey(ctx, file), nil
-}
-
-// memberConfig is clientConfig for verbs that talk to certain nodes: it has the members where the
-// cluster knows them, and the named nodes of the file in any case.
-func (a *app) memberConfig(ctx context.Context, named ...string) (*ini.Config, error) {
-	_, s, err := a.survey(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return s.Config(named...), nil
-}
-
-// withMembers is withClient with that configuration; then it tells where the file differs.
-func (a *app) withMembers(ctx context.Context, named []string, f func(ctx context.Context, c *client.Client, cfg *ini.Config) error) error {
-	_, s, err := a.survey(ctx)
-	if err != nil {
-		return err
-	}
-	defer a.advise(s.Warnings())
-	ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
-	defer cancel()
-	return a.connected(s.Config(named...), func(c *client.Client, cfg *ini.Config) error { return f(ctx, c, cfg) })
 }

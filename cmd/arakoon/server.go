@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
@@ -77,6 +78,9 @@ func (a *app) runNode(o *nodeOptions) error {
 	n := cfg.Node(o.name)
 	if n == nil {
 		return refusef(refuseConfigured, "problem: %s is not known in config %s, which has %s", o.name, cfg.File, strings.Join(cfg.Names(), ", "))
+	}
+	if err := cfg.CheckCertificate(n); err != nil {
+		return problem(err)
 	}
 	if err := checkDirs(n); err != nil {
 		return err
@@ -150,6 +154,10 @@ func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodeLog) (r
 		StoreCache: n.StoreCache, StoreFile: n.StoreFile(),
 		CheckpointEntries: cfg.CheckpointEntries, CheckpointBytes: cfg.CheckpointBytes, CheckpointPeriod: cfg.CheckpointPeriod,
 		RetentionBytes: cfg.RetentionBytes, RetentionEntries: cfg.RetentionEntries, NoCompression: n.NoCompression,
+	}
+	if t := &cfg.TLS; n.TLSCert != "" {
+		c.TLS = realnet.TLS{Paths: certs.Paths{CA: t.CA, Cert: n.TLSCert, Key: n.TLSKey}, Protocol: t.Protocol, Optional: t.Optional,
+			Service: t.Service, ValidateService: t.ValidateService, Admin: t.Admin, ValidateAdmin: t.ValidateAdmin}
 	}
 	if c.StoreCache == 0 {
 		c.StoreCache = realnet.DefaultStoreCache

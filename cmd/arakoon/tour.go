@@ -34,16 +34,16 @@ type tour struct {
 }
 
 // tour runs unattended and says in its last line how it ended.
-func (a *app) tour(ctx context.Context, dir string, lease time.Duration) (err error) {
+func (a *app) tour(ctx context.Context, o devOptions) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, tourTimeout)
 	defer cancel()
-	if dir == "" {
-		if dir, err = os.MkdirTemp("", "arakoon-demo-"); err != nil {
+	if o.dir == "" {
+		if o.dir, err = os.MkdirTemp("", "arakoon-demo-"); err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+		defer func() { err = errors.Join(err, os.RemoveAll(o.dir)) }()
 	}
-	c, err := openCluster(dir, lease)
+	c, err := openCluster(o)
 	if err != nil {
 		return err
 	}

@@ -46,16 +46,19 @@ var ownRules = []ownRule{
 	{"sim/timeline", []string{"core", "core/frame", "kvstore/command", "model", "sim/cluster", "sim/config", "sim/oracle", "sim/simnet", "sim/workload", "sim/trace"}, "it listens to a run, and changes nothing"},
 	{"sim/scenario", []string{"core", "core/disk/simdisk", "core/replica", "core/tlog", "kvstore", "kvstore/command", "sim", "sim/choice", "sim/cluster", "sim/config", "sim/oracle", "sim/trace"}, "situations are told with what a test of the simulator has"},
 	{"realnet/address", nil, "clients read addresses, too"},
+	{"realnet/certs", nil, "clients read certificates, too"},
+	{"realnet/authority", []string{"realnet/certs"}, "a CA writes files that others read"},
+	{"realnet/tlsport", []string{"realnet/certs", "realnet/guard"}, "TLS is the same in front of every port, whatever that speaks"},
 	{"realnet/machine", []string{"core"}, "what a machine gives has nothing to do with what the node does with it"},
 	{"realnet/wire", []string{"core", "kvstore/command"}, "frames carry messages and commands, they do not act on them"},
-	{"realnet/client", []string{"kvstore/command", "realnet/address", "realnet/wire"}, "a program that links the client links neither server nor store"},
-	{"realnet/ini", []string{"core", "realnet/address"}, "the configuration is read before anything starts; limits come from core"},
+	{"realnet/client", []string{"kvstore/command", "realnet/address", "realnet/certs", "realnet/wire"}, "a program that links the client links neither server nor store"},
+	{"realnet/ini", []string{"core", "realnet/address", "realnet/certs"}, "the configuration is read before anything starts; limits come from core"},
 	{"realnet/guard", nil, "limits and slots are the same for every port"},
 	{"realnet/meter", nil, "a histogram doesn't know what it measures"},
-	{"realnet/peer", []string{"core", "core/frame", "realnet/address", "realnet/guard", "realnet/handshake", "realnet/route"}, "the transport carries envelopes, and knows neither replica nor store"},
-	{"realnet/service", []string{"core", "core/connorder", "core/replica", "kvstore", "kvstore/command", "realnet/client", "realnet/guard", "realnet/meter", "realnet/wire"}, "the client port knows its node by an interface, and no other port"},
-	{"realnet/admin", []string{"core", "core/replica", "kvstore", "kvstore/command", "kvstore/tree", "realnet/address", "realnet/client", "realnet/guard", "realnet/meter", "realnet/peer", "realnet/service"}, "the admin port reads the other ports, and knows its node by an interface"},
-	{"realnet", []string{"core", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/tree", "kvstore/command"}, "host 2 runs production code, never the other host; it makes the cache of the store's pages"},
+	{"realnet/peer", []string{"core", "core/frame", "realnet/address", "realnet/certs", "realnet/guard", "realnet/handshake", "realnet/route", "realnet/tlsport"}, "the transport carries envelopes, and knows neither replica nor store"},
+	{"realnet/service", []string{"core", "core/connorder", "core/replica", "kvstore", "kvstore/access", "kvstore/command", "realnet/certs", "realnet/client", "realnet/guard", "realnet/meter", "realnet/tlsport", "realnet/wire"}, "the client port knows its node by an interface, and no other port"},
+	{"realnet/admin", []string{"core", "core/replica", "kvstore", "kvstore/access", "kvstore/command", "kvstore/tree", "realnet/address", "realnet/certs", "realnet/client", "realnet/guard", "realnet/meter", "realnet/peer", "realnet/service", "realnet/tlsport"}, "the admin port reads the other ports, and knows its node by an interface"},
+	{"realnet", []string{"core", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/access", "kvstore/tree", "kvstore/command"}, "host 2 runs production code, never the other host; it makes the cache of the store's pages"},
 	{"cmd", []string{"core", "kvstore", "model", "sim", "realnet"}, "commands put everything together"},
 }
 
@@ -91,7 +94,7 @@ var testModules = []string{
 
 // stdOnly lists folders whose production code imports no third-party module,
 // whatever a rule of a folder above says.
-var stdOnly = []string{"realnet/address", "realnet/client", "realnet/wire", "realnet/ini", "kvstore/command"}
+var stdOnly = []string{"realnet/address", "realnet/certs", "realnet/client", "realnet/wire", "realnet/ini", "kvstore/command"}
 
 // below reports whether dir is root or lies below it.
 func below(dir, root string) bool { return dir == root || strings.HasPrefix(dir, root+"/") }

@@ -31,7 +31,7 @@ const maxMeanings = 2
 var meanings = []struct{ name, meaning, owners string }{
 	{"add", "put into a collection", "client.Sequence cluster.Cluster core.Import guard.Admission kvstore.emptyRanges kvstore.snapshotImport route.Table tlog.cache tlog.index tlog.queue tree.Builder tree.allocator tree.branchBuilder tree.leafBuilder"},
 	{"add", "sum", "core.Time tree.Digest"},
-	{"admin", "the admin port", "realnet.Server realnet.listeners"},
+	{"admin", "the admin port", "ini.TLS realnet.Server realnet.TLS realnet.listeners"},
 	{"after", "behind this key", "client.Span core.Import core.SnapshotChunk core.SnapshotFetch kvstore.snapshotImport"},
 	{"call", "a client's request in flight", "client service"},
 	{"cursor", "iterator over keys", "kvstore tree tree.Root"},

@@ -26,6 +26,14 @@ func CheckUserName(name string) error {
 	return nil
 }
 
+// UserNamed returns the user that a certificate's name stands for: Anonymous if it can't be a user's.
+func UserNamed(name string) string {
+	if name == "" || CheckUserName(name) != nil {
+		return Anonymous
+	}
+	return name
+}
+
 // Role says what a user may do with the keys under a prefix. Each includes the lower ones.
 type Role uint8
 

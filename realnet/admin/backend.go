@@ -7,6 +7,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/meter"
 )
 
@@ -16,6 +18,10 @@ type Backend interface {
 	Status() replica.Status
 	// Vitals returns the newest figures of the host.
 	Vitals() Vitals
+	// Policy returns the users and roles that the node has applied last.
+	Policy() *access.Policy
+	// Protection describes the node's TLS, and how far it is open.
+	Protection() client.Protection
 	// Leased reports whether the node is master and holds a lease at this moment.
 	Leased() bool
 	// LocalView returns the newest view, which the caller releases, or nil. It may wait for the loop.

@@ -12,6 +12,7 @@
 // # Reading order
 //
 //	backend, server, listener   the node, the routes, the connections
+//	access                      which callers may see pages and give orders
 //	orders                      the POST requests
 //	statuspage, status, html    the JSON types; how they are filled; the page for people (status.html)
 //	members, votes              the members, and how many more failures the cluster tolerates

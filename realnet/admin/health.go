@@ -201,6 +201,9 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	all, ok := s.Ready(level == "local", q["exclude"])
+	if s.mayLook(r) != nil {
+		all = nil // a probe gets the verdict, and no reasons
+	}
 	var b strings.Builder
 	for _, v := range all {
 		switch {

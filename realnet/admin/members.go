@@ -11,10 +11,21 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// membership describes the members as this node knows them now.
+// Membership describes the members as this node knows them now.
 func (s *Server) Membership() client.Membership {
 	st := s.backend.Status()
-	return describeMembers(&s.cfg, &st, s.peers.Connected)
+	return s.membership(&st)
+}
+
+func (s *Server) membership(st *replica.Status) client.Membership {
+	m := describeMembers(&s.cfg, st, s.peers.Connected)
+	m.Protection = s.backend.Protection()
+	for _, p := range s.peers.Peers() {
+		if trouble := p.TLSTrouble(); trouble != "" {
+			m.Protection.Warnings = append(m.Protection.Warnings, trouble)
+		}
+	}
+	return m
 }
 
 // describeMembers is the membership of a status as clients and commands get it.

@@ -122,6 +122,10 @@ var (
 	mRefused    = counter("refused_input", "Foreign input that was refused.", "reason")
 	mTransport  = counter("peer_transport", "What went between the nodes: frames, messages, bytes, and what was wrong with them.", "kind")
 	mRoundTrip  = gauge("peer_round_trip_seconds", "How long a packet to the peer and its confirmation take, as the kernel sees it, smoothed.", "peer")
+	mDaysLeft   = gauge("certificate_days_left", "Days until this node's certificate or its CA expires; left out in clear text.")
+	mHasUsers   = gauge("has_users", "1 if roles say who may do what; 0: whoever connects may do everything.")
+	mBadTLS     = counter("tls_handshakes_failed", "Connections that were refused before or in their TLS handshake.", "port")
+	mClearText  = gauge("tls_clear_text_connections", "Open connections in clear text to a port that speaks TLS too.", "port")
 	mConnected  = gauge("peer_connected", "1 if messages can be sent to the peer.", "peer")
 )
 
@@ -142,6 +146,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	m.jobs(c, &vitals)
 	m.clients(c)
 	m.peers(c, &st)
+	m.protection(c)
 }
 
 // scrape collects the metrics for one request.
@@ -293,5 +298,20 @@ func (m *metrics) peers(c scrape, st *replica.Status) {
 				c.value(mRoundTrip, d.Seconds(), p.Name())
 			}
 		}
+	}
+}
+
+// protection reports certificate, handshakes and users.
+func (m *metrics) protection(c scrape) {
+	p := m.s.backend.Protection()
+	c.flag(mHasUsers, p.HasUsers)
+	c.flag(mAlarm, len(p.Warnings) > 0, "certificate")
+	if p.Certificate != nil {
+		c.value(mDaysLeft, time.Until(p.Certificate.Expires).Hours()/24)
+	}
+	for name, port := range m.s.cfg.TLSPorts { // any order
+		st := port.Stats()
+		c.value(mBadTLS, float64(st.Failed), name)
+		c.value(mClearText, float64(st.ClearOpen), name)
 	}
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,6 +9,8 @@ import (
 	"net/url"
 	"regexp"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -29,6 +32,9 @@ const NodeHeader = "Arakoon-Node"
 // it, and never on the body, whose wording may change.
 const ReasonHeader = "Arakoon-Reason"
 
+// ReasonDenied is in ReasonHeader if the caller lacks an identity or a role.
+const ReasonDenied = "denied"
+
 // requireNode refuses requests that name another node in NodeHeader.
 func (s *Server) requireNode(do http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -41,40 +47,47 @@ func (s *Server) requireNode(do http.Handler) http.Handler {
 }
 
 // requireCluster lets an order pass only if it is meant for this cluster.
-func (s *Server) requireCluster(do http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
+func (s *Server) requireCluster(do orderHandler) orderHandler {
+	return func(w http.ResponseWriter, r *http.Request, o guard.Order) {
 		if r.Header.Get(ClusterHeader) != s.cfg.ClusterID {
-			http.Error(w, "the header "+ClusterHeader+" must name this cluster", http.StatusForbidden)
+			s.refuse(w, o, http.StatusForbidden, "the header "+ClusterHeader+" must name this cluster")
 			return
 		}
-		do(w, r)
+		do(w, r, o)
 	}
+}
+
+// refuse answers an order that has failed, and records it.
+func (s *Server) refuse(w http.ResponseWriter, o guard.Order, status int, why string) {
+	o.Outcome, o.Reason = guard.Failed, why
+	s.cfg.Audit.Record(o)
+	http.Error(w, why, status)
 }
 
 // handOver lets this node, if it is master, hand over: ?to=NODE, or to the
 // node that fits best.
-func (s *Server) handOver(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handOver(w http.ResponseWriter, r *http.Request, o guard.Order) {
 	to := r.URL.Query().Get("to")
 	st := s.backend.Status()
 	if to != "" && st.Members.Find(to) == nil && s.cfg.Nodes.Find(to) == nil {
-		http.Error(w, "there is no node "+to, http.StatusBadRequest)
+		s.refuse(w, o, http.StatusBadRequest, "there is no node "+to)
 		return
 	}
-	s.order(w, r, "hand over to "+to, func(done func(error)) {
-		s.backend.HandOver(to, done)
-	})
+	o.Object = "to " + cmp.Or(to, "any node")
+	s.order(w, r, o, func(done func(error)) { s.backend.HandOver(to, done) })
 }
 
 // locality waives a datacentre, or lets it count again: ?datacentre=D&waived=BOOL.
-func (s *Server) locality(w http.ResponseWriter, r *http.Request) {
+func (s *Server) locality(w http.ResponseWriter, r *http.Request, o guard.Order) {
 	q := r.URL.Query()
 	dc := q.Get("datacentre")
 	waived, err := strconv.ParseBool(q.Get("waived"))
 	if dc == "" || err != nil {
-		http.Error(w, "datacentre must name one, waived must be true or false", http.StatusBadRequest)
+		s.refuse(w, o, http.StatusBadRequest, "datacentre must name one, waived must be true or false")
 		return
 	}
-	s.order(w, r, fmt.Sprintf("datacentre %s: waived %v", dc, waived), func(done func(error)) { s.backend.Waive(dc, waived, done) })
+	o.Object = fmt.Sprintf("%s waived=%v", dc, waived)
+	s.order(w, r, o, func(done func(error)) { s.backend.Waive(dc, waived, done) })
 }
 
 // OrderState is the answer to an order that wasn't refused.
@@ -120,13 +133,14 @@ func parseOrder(q url.Values) (core.Order, error) {
 }
 
 // members takes an order about members, and answers at once how far it is.
-func (s *Server) members(w http.ResponseWriter, r *http.Request) {
-	o, err := parseOrder(r.URL.Query())
+func (s *Server) members(w http.ResponseWriter, r *http.Request, o guard.Order) {
+	change, err := parseOrder(r.URL.Query())
 	if err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
+		s.refuse(w, o, http.StatusBadRequest, err.Error())
 		return
 	}
-	s.order(w, r, "member "+verbs[o.Verb]+" "+o.Node.Name, func(done func(error)) { s.backend.ChangeMembers(o, done) })
+	o.Object = strings.Join(strings.Fields(verbs[change.Verb]+" "+change.Old+" "+change.Node.Name), " ")
+	s.order(w, r, o, func(done func(error)) { s.backend.ChangeMembers(change, done) })
 }
 
 func answerOrder(w http.ResponseWriter, state OrderState) {
@@ -135,26 +149,44 @@ func answerOrder(w http.ResponseWriter, state OrderState) {
 	_ = json.NewEncoder(w).Encode(state) // an error means that nobody reads it
 }
 
-// order gives an order and tells how it ended: 409 with the reason if it was
-// refused. It is on the record in the node's own log.
-func (s *Server) order(w http.ResponseWriter, r *http.Request, what string, give func(done func(error))) {
+// order gives an order and tells how it ended: 409 with the reason if it was refused. An order that takes
+// long is repeated until it ends, and has a line of the audit at its beginning and one at its end.
+func (s *Server) order(w http.ResponseWriter, r *http.Request, o guard.Order, give func(done func(error))) {
 	err := s.backend.Await(r.Context(), give)
 	switch {
 	case err == nil:
-		s.warnings.Warn("order of an operator carried out: "+guard.Cause(what), "from", r.RemoteAddr) // nodes and datacentres are few
+		o.Outcome = guard.Done
+		s.cfg.Audit.Record(o)
 		answerOrder(w, OrderState{Done: true})
 	case errors.As(err, new(*replica.Pending)):
-		s.warnings.Warn("order of an operator under way", "order", what, "from", r.RemoteAddr, "reason", err)
+		if o.Outcome = guard.UnderWay; s.newlyUnderWay(o) {
+			s.cfg.Audit.Record(o)
+		}
 		answerOrder(w, OrderState{Waiting: err.Error()})
 	case errors.Is(err, service.ErrStopped):
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		s.refuse(w, o, http.StatusServiceUnavailable, err.Error())
 	case errors.Is(err, replica.ErrBusy):
-		http.Error(w, service.MsgBusy, http.StatusServiceUnavailable)
+		s.refuse(w, o, http.StatusServiceUnavailable, service.MsgBusy)
 	default:
-		s.warnings.Warn("order of an operator refused", "order", what, "from", r.RemoteAddr, "reason", err)
 		if refused, ok := errors.AsType[*replica.Refused](err); ok {
 			w.Header().Set(ReasonHeader, refused.Reason.String())
 		}
-		http.Error(w, err.Error(), http.StatusConflict)
+		s.refuse(w, o, http.StatusConflict, err.Error())
 	}
+}
+
+// repeatWithin is how soon after an order the same one counts as its repetition.
+const repeatWithin = 5 * time.Second
+
+// underWay is the order that was last answered as being under way.
+type underWay struct {
+	user, object string
+	askedAt      time.Time
+}
+
+// newlyUnderWay reports whether o is no repetition. The caller's own word doesn't count for that, or it
+// could give orders without a line.
+func (s *Server) newlyUnderWay(o guard.Order) bool {
+	last := s.underWay.Swap(&underWay{o.User, o.Object, time.Now()})
+	return last == nil || last.user != o.User || last.object != o.Object || time.Since(last.askedAt) > repeatWithin
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -17,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/service"
+	"github.com/openvstorage/arakoon-go/realnet/tlsport"
 )
 
 // Config is what the admin port needs of the node's configuration.
@@ -28,7 +30,10 @@ type Config struct {
 	ReadOnly           bool
 	LiveWithin         time.Duration // /livez fails if the loop has not turned for so long
 	Limits             guard.Limits  // with the defaults filled in
+	Rules              Rules
+	TLSPorts           map[string]*tlsport.Port // of the node, by name; for the metrics
 	Log                *slog.Logger
+	Audit              *guard.Audit
 }
 
 // Server describes one node. After Start it does so over HTTP, and accepts orders there.
@@ -47,6 +52,7 @@ type Server struct {
 	http     http.Server
 	wg       sync.WaitGroup
 
+	underWay  atomic.Pointer[underWay]
 	profiling sync.Mutex // locked while a profile is taken
 }
 
@@ -69,22 +75,27 @@ func (s *Server) Start(l net.Listener) {
 	s.addr = l.Addr()
 	s.slots = guard.NewAdmission("admin", maxConnections, s.cfg.Log)
 	s.warnings = guard.NewWarnings(s.cfg.Log.With("node", s.cfg.Name))
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /{$}", s.index)
-	mux.HandleFunc("GET /livez", s.livez)
-	mux.HandleFunc("GET /readyz", s.readyz)
-	mux.Handle("GET /metrics", promhttp.HandlerFor(newMetrics(s).registry, promhttp.HandlerOpts{}))
-	mux.HandleFunc("GET /statusz", s.statusz)
-	mux.HandleFunc("POST /handover", s.requireCluster(s.handOver))
-	mux.HandleFunc("POST /locality", s.requireCluster(s.locality))
-	mux.HandleFunc("POST /members", s.requireCluster(s.members))
-	mux.HandleFunc("GET /debug/pprof/", s.profile(pprof.Index))
-	mux.HandleFunc("GET /debug/pprof/profile", s.profile(pprof.Profile))
 	timeout := s.cfg.Limits.HandshakeTimeout()
-	s.http = http.Server{Handler: trackBusy(s.requireNode(mux), timeout), ReadHeaderTimeout: timeout, MaxHeaderBytes: maxHeaderBytes,
+	s.http = http.Server{Handler: trackBusy(s.requireNode(s.routes()), timeout), ReadHeaderTimeout: timeout, MaxHeaderBytes: maxHeaderBytes,
 		IdleTimeout: time.Minute, ConnContext: withConnection, ErrorLog: log.New(s, "", 0)}
 	stall := time.Duration(s.cfg.Limits.ClientStallMS) * time.Millisecond
-	s.wg.Go(func() { _ = s.http.Serve(&listener{Listener: l, slots: s.slots, stall: stall}) })
+	s.wg.Go(func() { _ = s.http.Serve(&listener{Listener: l, slots: s.slots, stall: stall, warnings: s.warnings}) })
+}
+
+// routes says what there is, and for which callers. Probes need no identity.
+func (s *Server) routes() *http.ServeMux {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /livez", s.livez)
+	mux.HandleFunc("GET /readyz", s.readyz)
+	mux.HandleFunc("GET /{$}", s.page(s.index))
+	mux.HandleFunc("GET /metrics", s.page(promhttp.HandlerFor(newMetrics(s).registry, promhttp.HandlerOpts{}).ServeHTTP))
+	mux.HandleFunc("GET /statusz", s.page(s.statusz))
+	mux.HandleFunc("POST /handover", s.privileged("hand over", s.requireCluster(s.handOver)))
+	mux.HandleFunc("POST /locality", s.privileged("locality", s.requireCluster(s.locality)))
+	mux.HandleFunc("POST /members", s.privileged("member", s.requireCluster(s.members)))
+	mux.HandleFunc("GET /debug/pprof/", s.privileged("profile", s.profile(pprof.Index)))
+	mux.HandleFunc("GET /debug/pprof/profile", s.privileged("profile", s.profile(pprof.Profile)))
+	return mux
 }
 
 // Write implements io.Writer for what the HTTP server logs.
@@ -94,8 +105,8 @@ func (s *Server) Write(line []byte) (int, error) {
 }
 
 // profile lets one profile be taken at a time: each slows the node down.
-func (s *Server) profile(take http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
+func (s *Server) profile(take http.HandlerFunc) orderHandler {
+	return func(w http.ResponseWriter, r *http.Request, o guard.Order) {
 		if !s.profiling.TryLock() {
 			http.Error(w, "another profile is being taken: try again when it is done", http.StatusServiceUnavailable)
 			return
@@ -104,6 +115,8 @@ func (s *Server) profile(take http.HandlerFunc) http.HandlerFunc {
 		ctx, cancel := context.WithTimeout(r.Context(), maxProfile)
 		defer cancel()
 		take(w, r.WithContext(ctx))
+		o.Object, o.Outcome = r.URL.Path, guard.Done
+		s.cfg.Audit.Record(o)
 	}
 }
 

@@ -17,6 +17,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/meter"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
@@ -36,12 +38,17 @@ func (follower) Vitals() Vitals {
 	return Vitals{Store: &kvstore.Stats{}, JobTimes: new([replica.JobKinds]meter.Stopwatch)}
 }
 
+func (follower) Policy() *access.Policy { return nil }
+
+func (follower) Protection() client.Protection { return client.Protection{} }
+
 func (follower) LocalView() (*kvstore.View, core.Instance) { return nil, 0 }
 
 // adminOf starts the admin port of a follower that has neither peers nor clients.
 func adminOf(t *testing.T, handshakeMS int) *Server {
 	cfg := Config{Name: "n0", Nodes: peer.Nodes{{Name: "n0"}}, Limits: guard.Limits{HandshakeMS: handshakeMS}, Log: slog.New(slog.DiscardHandler)}
 	cfg.Limits.SetDefaults()
+	cfg.Audit = guard.NewAudit(cfg.Log)
 	peers := peer.NewTransport(&peer.Config{Name: cfg.Name, Nodes: cfg.Nodes, Log: cfg.Log}, core.Incarnation{},
 		[]net.Listener{nettest.Listen(t, "127.0.0.1:0")}, nil, nil)
 	clients := service.New(service.Config{Log: cfg.Log}, nil, nil)

@@ -91,7 +91,7 @@ func (s *Server) BriefPage() StatusPage {
 	v := s.votes(&st)
 	p.Vote, p.VotesLeft, p.VotesNeeded, p.Votes = st.Vote.String(), v.Left, v.Needed, v.String()
 	p.protocol(&st.Protocol)
-	p.Membership = describeMembers(&s.cfg, &st, s.peers.Connected)
+	p.Membership = s.membership(&st)
 	for _, peer := range s.peers.Peers() {
 		if peer.Connected() {
 			p.Connected = append(p.Connected, peer.Name())

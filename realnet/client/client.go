@@ -21,8 +21,12 @@ type Config struct {
 	// MembersPeriod is how often it asks for the members, from its first call on. 0: 1 s.
 	MembersPeriod time.Duration
 
-	// TLS, if set, is used on every connection.
+	// TLS, if set, is used on every connection; LoadTLS makes one. Without a ServerName, each node's
+	// certificate must have that node's name.
 	TLS *tls.Config
+	// TLSOptional falls back to clear text where a handshake fails, for the time in which a running
+	// cluster moves to TLS. It protects from nobody.
+	TLSOptional bool
 	// DialTimeout bounds one attempt to connect to one address, and one WHO_MASTER
 	// request. 0: 1 s.
 	DialTimeout time.Duration

@@ -255,7 +255,7 @@ func (c *conn) readLoop() {
 				}
 				c.end(errStalled)
 			} else {
-				c.end(c.closeError())
+				c.end(c.closeError(err))
 			}
 			return
 		}
@@ -269,6 +269,12 @@ func (c *conn) readLoop() {
 			c.end(fmt.Errorf("reading an answer: %w", err))
 			return
 		}
+		if reply.Err != nil {
+			if mistake := TLSMistake(reply.Err, nil); mistake != nil {
+				c.end(mistake)
+				return
+			}
+		}
 		if !c.deliver(k, reply) {
 			return
 		}
@@ -277,11 +283,14 @@ func (c *conn) readLoop() {
 
 // closeError explains why the node closed the connection. A close before the first answer may mean
 // a wrong cluster id, to which a node sends no reply.
-func (c *conn) closeError() error {
+func (c *conn) closeError(err error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.answered {
 		return errClosedByNode
+	}
+	if mistake := TLSMistake(nil, err); mistake != nil { // in TLS 1.3 the verdict on a client's certificate comes this late
+		return mistake
 	}
 	return errClosedUnanswered
 }
@@ -403,7 +412,7 @@ func (c *conn) end(err error) {
 	_ = c.nc.Close() // nothing is left to be said
 	for _, k := range sent {
 		k.err = err
-		k.sent = err != errRefused
+		k.sent = err != errRefused && !isTLSMistake(err)
 		close(k.done)
 	}
 	for _, k := range queue {

@@ -30,6 +30,13 @@
 // whenever it can't find the master. So it outlives all machines of Config.Nodes; a new
 // Client needs one of them. With servers that don't tell, it keeps to Config.Nodes.
 //
+// # TLS and roles
+//
+//	cfg.TLS, err = client.LoadTLS("ca.crt", "alice.crt", "alice.key")
+//
+// The certificate's name is the user's. A call for which the user lacks a role ends with ErrDenied. A
+// mistake in the set-up of TLS that most nodes agree on ends a call at once, with ErrTLS.
+//
 // # What is repeated, and what isn't
 //
 // Reads are repeated elsewhere when a connection breaks or a node is silent. An
@@ -54,6 +61,7 @@
 //	client.go             Config, New, Close
 //	calls.go              one method per command
 //	sequence.go, scan.go  atomic sequences; iteration by pages
+//	tls.go, users.go      certificates; users and their roles
 //	retry.go              where a request goes, and when it is retried
 //	master.go             finding the master
 //	members.go            the membership as a node reports it

@@ -32,6 +32,11 @@ var (
 	// ErrUserFunction: the user function failed, or does not exist; nothing was
 	// changed.
 	ErrUserFunction = errors.New("the user function failed")
+	// ErrDenied: the client's user lacks a role, which Error.Message names; nothing was changed.
+	ErrDenied = errors.New("denied")
+	// ErrTLS: the client and the nodes are not set up for each other; Error.Cause says how, and what to
+	// do. Nothing was changed.
+	ErrTLS = errors.New("no connection")
 	// ErrRefused: a server refused the request for another reason: Error.Code and
 	// Error.Message say which.
 	ErrRefused = errors.New("refused")
@@ -67,6 +72,15 @@ func (e *Error) Error() string {
 	if e.Key != "" {
 		fmt.Fprintf(&b, " %q", shorten(e.Key))
 	}
+	switch e.Err {
+	case ErrTLS:
+		return fmt.Sprintf("%s: %v to %s: %v", &b, e.Err, e.Endpoint, e.Cause)
+	case ErrDenied:
+		return fmt.Sprintf("%s: %v: %s", &b, e.Err, e.Message)
+	}
+	if e.Op == wire.OpChangeUser.String() && e.Code != command.CodeOK && e.Err != ErrOutcomeUnknown {
+		return fmt.Sprintf("%s: %v: %s", &b, e.Err, e.Message) // the message is a whole sentence
+	}
 	if errors.Is(e.Err, ErrNoMaster) && errors.Is(e.Cause, context.Canceled) && len(e.Failures) == 0 {
 		b.WriteString(": not sent") // the caller ended it: that says nothing about masters
 	} else {
@@ -99,9 +113,11 @@ func (e *Error) Error() string {
 
 // Answered reports whether any node has answered at all, if only with a refusal.
 func (e *Error) Answered() bool {
-	return e.Code != command.CodeOK || slices.ContainsFunc(e.Failures, func(f Failure) bool {
-		return errors.Is(f.Err, errNoMasterKnown) || errors.As(f.Err, new(otherMasterError)) || errors.As(f.Err, new(*command.Error))
-	})
+	return e.Code != command.CodeOK || slices.ContainsFunc(e.Failures, Failure.answered)
+}
+
+func (f Failure) answered() bool {
+	return errors.Is(f.Err, errNoMasterKnown) || errors.As(f.Err, new(otherMasterError)) || errors.As(f.Err, new(*command.Error))
 }
 
 // Unwrap lets errors.Is and errors.As see both the kind and the cause.
@@ -134,6 +150,8 @@ func sentinelFor(code command.Code, op wire.Op) error {
 		return ErrAssertionFailed
 	case command.CodeNoLongerMaster, command.CodeGoingDown: // only updates get here: reads are retried
 		return ErrOutcomeUnknown
+	case command.CodeDenied:
+		return ErrDenied
 	case command.CodeInconsistentRead:
 		return ErrStale
 	case command.CodeUserFunctionFailure:
@@ -141,6 +159,9 @@ func sentinelFor(code command.Code, op wire.Op) error {
 	case command.CodeBadInput:
 		if op == wire.OpUserFunction {
 			return ErrUserFunction
+		}
+		if op == wire.OpChangeUser {
+			return ErrRefused
 		}
 		return ErrLimit
 	default:

@@ -26,7 +26,8 @@ type Membership struct {
 	Changing bool     `json:"changing"` // a change of voters is under way
 	Members  []Member `json:"members"`  // voters, then learners
 
-	File NodeFile `json:"file"`
+	File       NodeFile   `json:"file"`
+	Protection Protection `json:"protection"` // of Source
 }
 
 // Member is a voter or a learner.

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
 	"net"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -248,19 +248,7 @@ func (n *node) dialOne(ctx context.Context, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, cfg.DialTimeout)
 	defer cancel()
 	defer context.AfterFunc(n.client.ctx, cancel)()
-	nc, err := cfg.Dial(ctx, "tcp", address)
-	if err != nil {
-		return nil, err
-	}
-	if cfg.TLS == nil {
-		return nc, nil
-	}
-	tc := tls.Client(nc, cfg.TLS)
-	if err := tc.HandshakeContext(ctx); err != nil {
-		_ = nc.Close() // the handshake's error says it all
-		return nil, fmt.Errorf("TLS with %s: %w", address, err)
-	}
-	return tc, nil
+	return certs.Dialer{TLS: cfg.TLS, Optional: cfg.TLSOptional, Connect: cfg.Dial}.Dial(ctx, n.name, address)
 }
 
 // drain lets each connection end once it has its answers, and returns how many there were.

@@ -121,6 +121,9 @@ func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
 			return wire.Reply{}, c.failCall(&s, why, err)
 		}
 		m, err := c.master(ctx, &s)
+		if errors.Is(err, ErrTLS) {
+			return wire.Reply{}, err
+		}
 		if err != nil {
 			return wire.Reply{}, c.failCall(&s, why, err)
 		}
@@ -176,6 +179,9 @@ func (c *Client) followRedirect(from *node, e *command.Error) {
 		return // too busy: the same node is asked again
 	}
 	c.finder.forget(from)
+	if e.Code == command.CodeNotMaster && e.Message == from.name { // no node says that of itself: another one is at its address
+		from.nextAddress()
+	}
 	if to := c.directory.named(e.Message); to != nil && to != from {
 		c.finder.hint(to)
 	}
@@ -193,6 +199,9 @@ func (c *Client) master(ctx context.Context, s *attemptLog) (*node, error) {
 	}
 	for _, f := range round.failures {
 		s.recordFailure(f.Endpoint, f.Err)
+	}
+	if round.master == nil && lockedOut(round.failures) {
+		return nil, s.failTLS()
 	}
 	return round.master, nil
 }
@@ -233,6 +242,9 @@ func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 		if stale != nil {
 			return wire.Reply{}, stale
 		}
+		if lockedOut(s.failures) {
+			return wire.Reply{}, s.failTLS()
+		}
 	}
 }
 
@@ -269,6 +281,9 @@ func (c *Client) onNode(ctx context.Context, name string, r request) (wire.Reply
 		case err == nil:
 			return reply, s.refused(endpoint, reply.Err)
 		case errors.Is(err, errRetired) && s.attempts < 10:
+		case isTLSMistake(err):
+			s.recordFailure(endpoint, err)
+			return reply, s.failTLS()
 		default:
 			s.recordFailure(endpoint, err)
 			return reply, c.failCall(&s, ErrUnavailable, ctx.Err())

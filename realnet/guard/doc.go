@@ -3,6 +3,7 @@
 //
 //	new connection --> Admission.Acquire --> Slot: busy or idle --> Release, or eviction
 //	bad input -------> Warnings.Warn ------> one log line per cause and minute
+//	order -----------> Audit.Record -------> one log line
 //
-// Reading order: limits, admission, warnings, socket.
+// Reading order: limits, admission, warnings, audit, socket.
 package guard

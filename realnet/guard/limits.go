@@ -15,6 +15,7 @@ type Limits struct {
 	MailboxBytes  int // bytes of these calls, and bytes of peers' messages
 	PeerQueue     int // bytes waiting to be sent to one peer
 	PeerConnects  int // incoming peer connections at a time, before their handshake too
+	Handshakes    int // connections per port whose TLS handshake is under way; see ReserveDescriptors
 	ConnRequests  int // requests queued per client connection
 	ConnBytes     int // bytes queued per client connection
 	ClientStallMS int // ms until a client that takes no answer is disconnected
@@ -29,6 +30,7 @@ const (
 	DefaultMailboxBytes = 256 << 20 // bytes
 	DefaultPeerQueue    = 64 << 20  // bytes
 	DefaultPeerConnects = 256       // connections
+	DefaultHandshakes   = 256       // connections
 	DefaultConnRequests = 256       // requests
 	DefaultConnBytes    = 64 << 20  // bytes
 	DefaultClientStall  = 30_000    // milliseconds
@@ -42,6 +44,7 @@ func (l *Limits) SetDefaults() {
 	orDefault(&l.MailboxBytes, DefaultMailboxBytes)
 	orDefault(&l.PeerQueue, DefaultPeerQueue)
 	orDefault(&l.PeerConnects, DefaultPeerConnects)
+	orDefault(&l.Handshakes, DefaultHandshakes)
 	orDefault(&l.ConnRequests, DefaultConnRequests)
 	orDefault(&l.ConnBytes, DefaultConnBytes)
 	orDefault(&l.ClientStallMS, DefaultClientStall)
@@ -75,13 +78,14 @@ func (l *Limits) Scale(bound int) int {
 const ReservedDescriptors = 192
 
 // ReserveDescriptors lets clients and strangers have no more connections than the process
-// has file descriptors for.
-func (l *Limits) ReserveDescriptors() {
+// has file descriptors for. tlsPorts is how many of the node's ports speak TLS.
+func (l *Limits) ReserveDescriptors(tlsPorts int) {
 	var r unix.Rlimit
 	if unix.Getrlimit(unix.RLIMIT_NOFILE, &r) != nil {
 		return // then there is nothing to go by
 	}
 	all := int(min(r.Cur, math.MaxInt32))
 	l.PeerConnects = min(l.PeerConnects, max(all/8, 16))
-	l.Connections = min(l.Connections, max(all-l.PeerConnects-ReservedDescriptors, 1))
+	l.Handshakes = min(l.Handshakes, max(all/24, 4))
+	l.Connections = min(l.Connections, max(all-l.PeerConnects-tlsPorts*l.Handshakes-ReservedDescriptors, 1))
 }

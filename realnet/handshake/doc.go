@@ -11,7 +11,7 @@
 //
 // The side that refuses closes the connection. No incarnation is told, only hashes: a node can find out
 // which process is at an address and give nothing away. The handshake stops misconfigured nodes,
-// not attackers; safety rests on the incarnations in every envelope.
+// not attackers, which only TLS below it does; safety rests on the incarnations in every envelope.
 //
 // Read handshake.go (hello, welcome), then introduction.go.
 package handshake

@@ -19,6 +19,8 @@ type Config struct {
 	TLogMaxSize        int64  // bytes; 0: the server's default
 	Nodes              []Node // the voters in the order of the file, then the learners
 
+	TLS TLS
+
 	Rule      core.Rule // how updates are counted
 	Master    string    // the only node that may lead; "": any
 	Preferred []string  // nodes that lead when they can
@@ -38,25 +40,26 @@ type Config struct {
 
 // Node is one node's section.
 type Node struct {
-	Name          string
-	IPs           []string
-	ClientPort    int
-	MessagingPort int
-	AdminPort     int    // 0: no admin listener
-	AdminIP       string // "": 127.0.0.1
-	Home          string
-	TLogDir       string // never empty
-	TLXDir        string // of compressed segments; never empty
-	HeadDir       string // of a witness's tree; never empty
-	LogDir        string // never empty
-	LogSinks      []Sink
-	LogLevel      slog.Level
-	Learner       bool
-	Witness       bool
-	Datacentre    string
-	StoreCache    int64 // bytes; 0: the server's default
-	NoCompression bool  // segments stay as they were written
-	Line          int   // of the section
+	Name            string
+	IPs             []string
+	ClientPort      int
+	MessagingPort   int
+	AdminPort       int    // 0: no admin listener
+	AdminIP         string // "": 127.0.0.1
+	Home            string
+	TLogDir         string // never empty
+	TLXDir          string // of compressed segments; never empty
+	HeadDir         string // of a witness's tree; never empty
+	LogDir          string // never empty
+	LogSinks        []Sink
+	LogLevel        slog.Level
+	TLSCert, TLSKey string // "": the node speaks clear text
+	Learner         bool
+	Witness         bool
+	Datacentre      string
+	StoreCache      int64 // bytes; 0: the server's default
+	NoCompression   bool  // segments stay as they were written
+	Line            int   // of the section
 }
 
 // Sink is where log lines go: to a file, or to the console.

@@ -117,7 +117,7 @@ func TestLoadRefusesWhatArakoonRefuses(t *testing.T) {
 		{"unknown master", global + "master = z\n" + a + b, "'z' needs to have a config section [z]", ExitConfig},
 		{"two kinds of masters", global + "master = a\npreferred_masters = a\n" + a + b, "'master' and 'preferred_masters' are incompatible", ExitConfig},
 		{"quorum", global + "quorum = 3\n" + a + b, "fixed quorum should be 1 <= 3 <= 2", ExitConfig},
-		{"tls version", global + "tls_version = 1.3\n" + a + b, `Invalid "tls_version" setting`, ExitConfig},
+		{"tls version", global + "tls_version = 1.4\n" + a + b, `Invalid "tls_version" setting`, ExitConfig},
 		{"tls halves", global + a + b + "tls_cert = /c", "b: both tls_cert and tls_key should be provided", ExitConfig},
 		{"fsync", global + a + b + "fsync = true\nfsync_entries = 5", "fsync is deprecated", ExitConfig},
 		{"compressor", global + a + b + "tlog_compression = zip", "no compressor named zip", ExitConfig},
@@ -174,33 +174,6 @@ func TestOptionsWithoutEffectGetAWarning(t *testing.T) {
 			}
 		})
 	}
-}
-
-// TestNoServerStartsInClearTextByMistake: a file that asks for encryption in any way is
-// refused, unless it says that it knows better.
-func TestNoServerStartsInClearTextByMistake(t *testing.T) {
-	nodes := node("a", 4000) + node("b", 4020)
-	for _, text := range []string{
-		global + "tls_ca_cert = /ca\n" + nodes,
-		global + "tls_service = true\n" + nodes,
-		global + "tls_service_validate_peer = true\n" + nodes,
-		global + "tls_cert = /c\ntls_key = /k\n" + nodes,
-		global + "tls_sevice = true\n" + nodes,
-		global + nodes + "tls_cert = /c\ntls_key = /k\n",
-	} {
-		_, _, err := load(t, text)
-		require.ErrorContains(t, err, "asks for encrypted connections, which this version doesn't have", text)
-		require.ErrorContains(t, err, "add clear_text = true to [global]", text)
-		_, _, err = load(t, strings.Replace(text, "[global]\n", "[global]\nclear_text = true\n", 1))
-		require.NoError(t, err, text)
-	}
-	_, warnings, err := load(t, global+"tls_service = false\ntls_version = 1.2\n"+nodes)
-	require.NoError(t, err, "nothing is asked for")
-	require.Len(t, warnings, 1)
-
-	// A client's connections are encrypted if the service is.
-	_, _, err = LoadClient(write(t, global+"tls_service = true\n"+nodes))
-	require.ErrorContains(t, err, "clear_text")
 }
 
 // TestTheFirstConfigurationIsComplete: what the page shows can be copied as it stands.

@@ -9,7 +9,7 @@
 //	parse.go, scalar.go  the grammar of a file, and of a value
 //	load.go              Load, LoadClient, and the loader's typed getters
 //	server.go, roles.go  reading and checking the options
-//	cleartext.go         refusing files that ask for TLS
+//	tls.go, dial.go      the options of TLS; how a client with this file connects
 //	lint.go, nearest.go  warnings, with "did you mean"
 //	errors.go            Error and Warning
 //

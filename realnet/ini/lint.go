@@ -83,25 +83,24 @@ func (l *loader) lintSection(place Place, s *Section) {
 		o := findOption(place, e.Key)
 		switch {
 		case o == nil:
-			l.warnUnknownKey(place, s, e)
+			l.warn(e.Line, "%s in [%s] is unknown and has no effect%s", e.Key, s.Name, keyHint(place, e.Key))
 		case o.Effect == Inert && !l.client && !matchesBehaviour(o, e.Value):
 			l.warn(e.Line, "%s in [%s] is accepted, without effect: %s", e.Key, s.Name, strings.ReplaceAll(o.Meaning, "`", ""))
 		}
 	}
 }
 
-// warnUnknownKey names the nearest key of this kind of section, or the section where
-// the key belongs.
-func (l *loader) warnUnknownKey(place Place, s *Section, e Entry) {
-	hint := ""
-	if near := nearest(e.Key, keysOf(place)); near != "" {
-		hint = fmt.Sprintf(" (did you mean %s?)", near)
-	} else if place == PlaceNode && findOption(PlaceGlobal, e.Key) != nil {
-		hint = " (it belongs into [global])"
-	} else if place == PlaceGlobal && findOption(PlaceNode, e.Key) != nil {
-		hint = " (it belongs into a node's section)"
+// keyHint names the nearest key of this kind of section, or the section where an unknown key belongs.
+func keyHint(place Place, key string) string {
+	switch near := nearest(key, keysOf(place)); {
+	case place == PlaceNode && findOption(PlaceGlobal, key) != nil && near == "":
+		return " (it belongs into [global])"
+	case place == PlaceGlobal && findOption(PlaceNode, key) != nil && near == "":
+		return " (it belongs into a node's section)"
+	case near != "":
+		return fmt.Sprintf(" (did you mean %s?)", near)
 	}
-	l.warn(e.Line, "%s in [%s] is unknown and has no effect%s", e.Key, s.Name, hint)
+	return ""
 }
 
 // matchesBehaviour reports whether an inert option asks for what happens anyway.

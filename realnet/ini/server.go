@@ -27,7 +27,7 @@ func (l *loader) serverConfig() (*Config, error) {
 		l.node(&cfg.Nodes[i], global)
 	}
 	l.checkGlobal(cfg, global)
-	l.checkClearText(cfg, global)
+	l.tls(cfg, global)
 	l.roles(cfg, global)
 	l.checkAddresses(cfg)
 	l.checkValues(cfg)
@@ -47,13 +47,12 @@ func (l *loader) clientConfig() (*Config, error) {
 	for i := range cfg.Nodes {
 		l.address(&cfg.Nodes[i], l.file.Section(cfg.Nodes[i].Name))
 	}
-	if l.bool(global, "tls_service") {
-		l.checkClearText(cfg, global)
-	}
+	l.tls(cfg, global)
 	l.lint(cfg)
 	if l.err != nil {
 		return nil, l.err
 	}
+	cfg.borrowCertificate()
 	return cfg, nil
 }
 
@@ -276,17 +275,14 @@ func (l *loader) checkGlobal(cfg *Config, global *Section) {
 			l.fail(e.Line, ExitConfig, fmt.Sprintf("fixed quorum should be 1 <= %d <= %d", q, len(voters)), "remove it: a majority rules")
 		}
 	}
-	if v := l.string(global, "tls_version"); v != "" && !slices.Contains([]string{"1.0", "1.1", "1.2"}, v) {
-		l.fail(l.line(global, "tls_version"), ExitConfig, `Invalid "tls_version" setting`, "write 1.0, 1.1 or 1.2")
-	}
 	for _, n := range cfg.Nodes {
-		l.checkNodeChoices(l.file.Section(n.Name), n.Name)
+		l.checkNodeChoices(l.file.Section(n.Name))
 	}
 }
 
 // checkNodeChoices refuses what Arakoon refuses in a node section, also where
 // the option has no effect here: the file is wrong on any server.
-func (l *loader) checkNodeChoices(s *Section, name string) {
+func (l *loader) checkNodeChoices(s *Section) {
 	for _, key := range []string{"log_config", "batched_transaction_config"} {
 		if ref := l.string(s, key); ref != "" && l.file.Section(ref) == nil {
 			what := strings.TrimSuffix(strings.ReplaceAll(key, "_", " "), " config")
@@ -301,8 +297,5 @@ func (l *loader) checkNodeChoices(s *Section, name string) {
 	_, entries := s.Lookup("fsync_entries")
 	if old && (interval || entries) {
 		l.fail(l.line(s, "fsync"), ExitConfig, "fsync is deprecated, and can't be combined with fsync_interval or fsync_entries", "remove it")
-	}
-	if (l.string(s, "tls_cert") == "") != (l.string(s, "tls_key") == "") {
-		l.fail(s.Line, ExitConfig, name+": both tls_cert and tls_key should be provided", "add the other one, or remove both")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/address"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
@@ -18,6 +19,7 @@ type Config struct {
 	Name        string // of this node; one of Nodes
 	Nodes       Nodes  // ordered by seat
 	LeasePeriod time.Duration
+	Dialer      certs.Dialer // of connections to peers; the listeners bring their own TLS
 	Limits      guard.Limits // with the defaults filled in
 	Log         *slog.Logger
 }

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/handshake"
 	"github.com/openvstorage/arakoon-go/realnet/route"
@@ -77,6 +79,9 @@ func causeOf(err error) guard.Cause {
 	if r, ok := errors.AsType[*Refusal](err); ok && !r.Temporary() {
 		return "a peer doesn't let this node in"
 	}
+	if e, ok := errors.AsType[*certs.Error](err); ok {
+		return "can't connect to a peer: " + guard.Cause(e.Mistake.String())
+	}
 	return "can't connect to a peer"
 }
 
@@ -87,6 +92,9 @@ func (p *Peer) dialFailed(addr string, err error) (linked bool) {
 	var r *Refusal
 	if errors.As(err, &r) && p.link == nil {
 		p.refusal = r
+	}
+	if e, ok := errors.AsType[*certs.Error](err); ok && p.link == nil {
+		p.tlsError, p.tlsErrorAt = e, time.Now()
 	}
 	if r == nil || !p.voter.IsZero() && r.disk != handshake.FingerprintOf(p.voter) { // a refusal from the voter's own disk shows that the address is right
 		p.routes.Miss(addr)
@@ -104,7 +112,7 @@ func (p *Peer) adoptLink(l *link, source route.Origin) bool {
 	if p.link != nil {
 		_ = p.link.conn.Close()
 	}
-	p.link, p.refusal = l, nil
+	p.link, p.refusal, p.tlsError = l, nil, nil
 	p.dismissCallers()
 	return true
 }
@@ -140,7 +148,11 @@ func (p *Peer) dropLink(l *link) bool {
 
 // logFailure logs trouble with a peer that should be there.
 func (p *Peer) logFailure(c guard.Cause, err error) {
-	if p.ctx.Err() == nil && p.expected.Load() && p.warnings.Warn(c, "reason", err) {
+	args := []any{"reason", err}
+	if e, ok := errors.AsType[*certs.Error](err); ok {
+		args = []any{"detail", e.Detail, "next", e.Mistake.Next()}
+	}
+	if p.ctx.Err() == nil && p.expected.Load() && p.warnings.Warn(c, args...) {
 		p.failureLogged.Store(true)
 	}
 }
@@ -173,7 +185,7 @@ func (p *Peer) dialNow() {
 
 // dial connects and shakes hands.
 func (p *Peer) dial(addr string) (*link, error) {
-	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(p.ctx, "tcp", addr)
+	conn, err := p.connect(addr)
 	if err != nil {
 		return nil, err
 	}
@@ -193,6 +205,16 @@ func (p *Peer) dial(addr string) (*link, error) {
 	return l, nil
 }
 
+// connect makes a connection, with TLS if the node speaks it: then the other side has shown the peer's
+// certificate before this node says anything.
+func (p *Peer) connect(addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(p.ctx, dialTimeout+handshakeTimeout)
+	defer cancel()
+	d := p.t.cfg.Dialer
+	d.Connect = (&net.Dialer{Timeout: dialTimeout}).DialContext
+	return d.Dial(ctx, p.name, addr)
+}
+
 // sendHello says hello and returns the version that both ends speak.
 func (p *Peer) sendHello(conn net.Conn, h handshake.Hello) (version byte, err error) {
 	if _, err := conn.Write(handshake.AppendHello(nil, h)); err != nil {
@@ -203,12 +225,16 @@ func (p *Peer) sendHello(conn net.Conn, h handshake.Hello) (version byte, err er
 		if what := handshake.ForeignProtocol(first); what != "" {
 			return 0, fmt.Errorf("%w: %s speaks %s: is it the messaging port?", handshake.ErrMalformed, conn.RemoteAddr(), what)
 		}
-		return 0, fmt.Errorf("handshake: %w", err)
+		return 0, fmt.Errorf("handshake: %w", certs.Explain(err))
 	}
 	version, reason, err := handshake.DecodeWelcome(msg)
 	switch {
 	case err != nil:
 		return 0, err
+	case version == 0 && reason == reasonTLS:
+		return 0, &certs.Error{Mistake: certs.SpeaksTLS}
+	case version == 0 && reason == reasonCertificate:
+		return 0, &certs.Error{Mistake: certs.OwnRefused, Detail: "it is not that of node " + h.From}
 	case version == 0:
 		p.recordOutdated(reason)
 		return 0, fmt.Errorf("refused by the peer: %s", reason)

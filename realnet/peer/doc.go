@@ -9,6 +9,9 @@
 // consensus tolerates loss. An accepted connection is unproven until it brings a message for this
 // node's incarnation; until then it is throttled, and is among the first to be evicted.
 //
+// Under TLS both ends have shown certificates before the handshake, and each must be that of the node
+// that the hello names.
+//
 // Packages handshake and core/frame define the bytes; package route chooses among a peer's addresses.
 //
 // # Reading order

@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
 	"github.com/openvstorage/arakoon-go/realnet/address"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/handshake"
 	"github.com/openvstorage/arakoon-go/realnet/route"
+	"github.com/openvstorage/arakoon-go/realnet/tlsport"
 )
 
 // closeOnDone closes conn when ctx ends, until the returned function is called.
@@ -101,6 +104,26 @@ type rejection struct {
 // names would be accepted.
 const refusedText = "this node expects another peer at this port: its own log says what is wrong"
 
+// Two reasons in a welcome are part of the format: the dialler compares them, and has its own sentence for
+// each. An older build prints them as they are.
+const (
+	reasonTLS         = "this port speaks TLS only"
+	reasonCertificate = "the certificate is not that of the node in the hello"
+)
+
+// TLSRefusal is what a messaging port that speaks TLS answers to clear text.
+func TLSRefusal() []byte { return handshake.AppendWelcome(nil, 0, reasonTLS) }
+
+// checkCertificate refuses an encrypted connection unless its certificate is that of the node in whose
+// name it speaks. Otherwise any user, or any one node, could forge the messages of all nodes.
+func checkCertificate(conn net.Conn, from string) *rejection {
+	c := tlsport.Describe(conn)
+	if e, wrong := errors.AsType[*certs.Error](c.Identity.CheckNode(from)); wrong && c.Encrypted {
+		return &rejection{"refused a peer: " + guard.Cause(e.Mistake.String()), e.Detail + ". Next: " + e.Mistake.Next()}
+	}
+	return nil
+}
+
 // shakeHands runs the accepting side of the handshake. It returns nil if the connection is accepted.
 func (t *Transport) shakeHands(in *incoming) *rejection {
 	_ = in.conn.SetDeadline(time.Now().Add(t.cfg.Limits.HandshakeTimeout()))
@@ -112,6 +135,9 @@ func (t *Transport) shakeHands(in *incoming) *rejection {
 	h, err := handshake.DecodeHello(msg)
 	if err != nil {
 		return t.rejectForeign(in.conn, first, err)
+	}
+	if why := checkCertificate(in.conn, h.From); why != nil {
+		return t.writeHandshake(in, handshake.AppendWelcome(nil, 0, reasonCertificate), why)
 	}
 	in.peer = t.Peer(h.From)
 	if why := t.answerHello(in, h); why != nil {
@@ -216,12 +242,16 @@ func (t *Transport) rejectForeign(conn net.Conn, first [4]byte, err error) *reje
 		return &rejection{"refused a connection to the messaging port: no peer's handshake", err.Error()}
 	}
 	t.stats.foreign.Add(1)
+	if what == "TLS" {
+		_, _ = io.WriteString(conn, certs.ClearTextAnswer) // an error means that the caller is gone
+		return &rejection{"refused a connection to the messaging port: " + guard.Cause(certs.SpeaksTLS.String()), "Next: " + certs.SpeaksTLS.Next()}
+	}
 	if what == "HTTP" {
 		const hint = "this is the messaging port of an Arakoon node; clients use its client_port"
 		_, _ = fmt.Fprintf(conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\nContent-Length: %d\r\n\r\n%s\n",
 			len(hint)+1, hint)
 	}
-	return &rejection{"refused a connection to the messaging port: it speaks " + guard.Cause(what), // one of three
+	return &rejection{"refused a connection to the messaging port: it speaks " + guard.Cause(what), // one of two
 		fmt.Sprintf("only nodes connect here; clients use port %d", t.cfg.Nodes[t.self].ClientPort)}
 }
 

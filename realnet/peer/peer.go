@@ -12,6 +12,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/route"
 )
@@ -36,14 +37,16 @@ type Peer struct {
 	writerMu     sync.Mutex   // held by the writer
 	loggedSource route.Origin // of the last link's address; guarded by serving
 
-	mu        sync.Mutex
-	routes    *route.Table
-	link      *link                  // the one that routes has; nil: none
-	voter     core.Incarnation       // the disk with which the peer votes; zero: it is no voter
-	callers   map[*incoming]struct{} // incoming connections in the peer's name
-	duplicate duplicate
-	refusal   *Refusal
-	unsentAt  time.Time // when a message last found no connection
+	mu         sync.Mutex
+	routes     *route.Table
+	link       *link                  // the one that routes has; nil: none
+	voter      core.Incarnation       // the disk with which the peer votes; zero: it is no voter
+	callers    map[*incoming]struct{} // incoming connections in the peer's name
+	duplicate  duplicate
+	refusal    *Refusal
+	tlsError   *certs.Error // why the last dial failed, at tlsErrorAt; nil: not for a mistake of TLS
+	tlsErrorAt time.Time
+	unsentAt   time.Time // when a message last found no connection
 	sendQueue
 
 	wake  chan struct{}                   // capacity 1: frames are there, or the connection broke
@@ -55,7 +58,7 @@ type sendQueue struct {
 	header        core.Envelope   // of the newest message that named the peer's incarnation; no Msg
 	version       byte            // that both ends of conn speak
 	conn          net.Conn        // nil while there is none: what is sent then is dropped
-	raw           syscall.RawConn // of conn, for writes that must not wait; may be nil
+	raw           syscall.RawConn // of conn, for writes that must not wait; nil under TLS
 	buf           []byte          // frames to be written
 	frameStart    int             // start of the frame being built in buf; -1: none
 	frameMessages int             // messages in it
@@ -243,7 +246,7 @@ func (p *Peer) attach(conn net.Conn, version byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.conn, p.version, p.writing = conn, version, false
-	if tc, ok := conn.(*net.TCPConn); ok {
+	if tc, ok := conn.(*net.TCPConn); ok { // not guard.Socket: that would write past TLS
 		p.raw, _ = tc.SyscallConn() // nil: then the writer writes everything
 	}
 }

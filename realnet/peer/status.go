@@ -106,10 +106,15 @@ func (p *Peer) Connected() bool {
 func (p *Peer) RoundTrip() (d time.Duration, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.conn == nil || p.raw == nil {
+	socket := guard.Socket(p.conn)
+	if socket == nil {
 		return 0, false
 	}
-	err := p.raw.Control(func(fd uintptr) {
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return 0, false
+	}
+	err = raw.Control(func(fd uintptr) {
 		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
 			d = time.Duration(info.Rtt) * time.Microsecond
 		}
@@ -125,4 +130,15 @@ func (p *Peer) LastRefusal() *Refusal {
 		return nil
 	}
 	return p.refusal
+}
+
+// TLSTrouble returns a sentence for operators if a mistake in the set-up of TLS keeps this node from the
+// peer, else "".
+func (p *Peer) TLSTrouble() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.tlsError == nil || time.Since(p.tlsErrorAt) > refusalLasts || !p.expected.Load() {
+		return ""
+	}
+	return fmt.Sprintf("no connection to %s: %v", p.name, p.tlsError)
 }

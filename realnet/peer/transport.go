@@ -115,8 +115,8 @@ func (t *Transport) Close() {
 
 // setSocketOptions makes a dead or stopped peer noticed. Go sets TCP_NODELAY.
 func setSocketOptions(c net.Conn) {
-	tc, ok := c.(*net.TCPConn)
-	if !ok {
+	tc := guard.Socket(c)
+	if tc == nil {
 		return
 	}
 	_ = tc.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true,

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -334,11 +335,11 @@ func TestTransport_WrongProtocolGetsAHint(t *testing.T) {
 		conn := dialRaw(t, es[0])
 		_, err := io.WriteString(conn, first)
 		require.NoError(t, err)
-		_, err = conn.Read(make([]byte, 1))
-		require.Error(t, err)
+		_, err = io.Copy(io.Discard, conn)
+		require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
 	}
 	nettest.Eventually(t, "hints in the log", func() bool {
-		return strings.Contains(es[0].logs.String(), "it speaks TLS") &&
+		return strings.Contains(es[0].logs.String(), "the other side speaks TLS") &&
 			strings.Contains(es[0].logs.String(), "it speaks Arakoon client protocol")
 	})
 	require.EqualValues(t, 3, es[0].stats.foreign.Load())

@@ -6,6 +6,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/access"
 )
 
 // Backend is the node as the service sees it. Any goroutine may call its methods.
@@ -21,6 +22,10 @@ type Backend interface {
 	Clock() core.Time
 	// Status returns the newest published status, which may be some milliseconds old.
 	Status() replica.Status
+	// Version returns the cluster's version from that status.
+	Version() byte
+	// Policy returns the users and roles that the node has applied last.
+	Policy() *access.Policy
 
 	Maintainer
 }

@@ -13,17 +13,18 @@ import (
 
 // Call is an update, or a request for a view, on its way through the node's loop.
 type Call struct {
-	Update     []byte // encoded, until it is answered; nil: a run of reads that waits for a view
-	size       int    // of the update, in bytes
-	cost       int    // charged to the fair queue until the answer
-	admitErr   error  // from Backend.Admit; if set, the update is refused
-	dirty      bool   // of reads: any view of this node will do, no lease is needed
-	session    *session
-	op         wire.Op
-	valueBytes int       // bytes of the value, for the statistics
-	receivedAt time.Time // when it was received
-	mayClose   bool      // its answer may close the connection, so later requests wait for it
-	position   uint64    // of an update, in session.pipeline
+	Update       []byte // encoded, until it is answered; nil: a run of reads that waits for a view
+	size         int    // of the update, in bytes
+	cost         int    // charged to the fair queue until the answer
+	needsVersion byte   // the cluster must speak it; 0: any
+	admitErr     error  // from Backend.Admit; if set, the update is refused
+	dirty        bool   // of reads: any view of this node will do, no lease is needed
+	session      *session
+	op           wire.Op
+	valueBytes   int       // bytes of the value, for the statistics
+	receivedAt   time.Time // when it was received
+	mayClose     bool      // its answer may close the connection, so later requests wait for it
+	position     uint64    // of an update, in session.pipeline
 
 	// Set by the loop's goroutine, or by the reader if nothing was queued; under
 	// session.mu.
@@ -45,7 +46,7 @@ func (c *Call) HandTo(r *replica.Replica) {
 	case c.Update == nil:
 		r.Read(c)
 	default:
-		r.Submit(replica.Request{Update: c.Update, Err: c.admitErr, Tag: c})
+		r.Submit(replica.Request{Update: c.Update, Err: c.admitErr, NeedsVersion: c.needsVersion, Tag: c})
 	}
 }
 
@@ -101,7 +102,7 @@ func (c *Call) result() command.Result {
 		return command.Failed(command.CodeNotMaster, wire.MsgNotMaster)
 	case errors.Is(err, replica.ErrBusy):
 		return command.Failed(command.CodeMaxConnections, MsgBusy)
-	case errors.Is(err, replica.ErrDiskFull): // the connection stays: deletes pass
+	case errors.Is(err, replica.ErrDiskFull), errors.Is(err, replica.ErrOldVersion): // the connection stays: other updates pass
 		return command.Failed(command.CodeBadInput, err.Error())
 	case errors.Is(err, replica.ErrOutcomeUnknown):
 		return command.Failed(command.CodeNoLongerMaster, wire.MsgNoLongerMaster)

@@ -45,9 +45,9 @@ func (s *session) handleCommand(r *wire.Request) bool {
 	case wire.OpGetTxID:
 		s.replies = wire.AppendStamp(s.replies, int64(v.backend.Reads().Applied()))
 	case wire.OpFlushStore, wire.OpCollapseTLogs, wire.OpCopyDBToHead, wire.OpGetDB, wire.OpOptDB, wire.OpDefragDB:
-		return s.maintain(r)
+		return s.serveOrder(r, s.maintain)
 	case wire.OpDropMaster:
-		return s.dropMaster()
+		return s.serveOrder(r, s.dropMaster)
 	case wire.OpUserHook:
 		return s.userHook(r)
 	default:
@@ -133,7 +133,7 @@ func (s *session) userHook(r *wire.Request) bool {
 
 // dropMaster lets a master hand over, or step down if nobody takes over; on another
 // node it does nothing.
-func (s *session) dropMaster() bool {
+func (s *session) dropMaster(*wire.Request) bool {
 	v := s.service
 	if v.cfg.Singleton() {
 		return s.fail(command.CodeNotSupported, wire.MsgSingleton)

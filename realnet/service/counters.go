@@ -102,7 +102,7 @@ type counters struct {
 	histograms [timedKinds]meter.Histogram
 	sizes      [sizeKinds]series
 	last       time.Time
-	ok         [wire.OpLastEntries3 + 1]uint64 // requests done, by command
+	ok         [wire.OpEnd]uint64 // requests done, by command
 	failed     map[Outcome]uint64
 }
 

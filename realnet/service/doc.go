@@ -18,6 +18,7 @@
 //	reader, requests             from bytes to a submitted update
 //	call, writer                 through the loop and back to the socket
 //	reads                        consistent and dirty reads
+//	access                       in whose name a request comes; orders and their audit
 //	commands, maintenance        PING, WHO_MASTER and the like; collapse and backup
 //	budget, quota                memory for requests and answers
 //	fairqueue, longreads         a fair share of the node for each connection

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -184,8 +184,8 @@ func (s *session) backup() bool {
 // until the returned function is called. The reader must not read meanwhile; what the client
 // sends stays where it is.
 func (s *session) watchHangUp(gone func()) (stop func()) {
-	c, ok := s.nc.(syscall.Conn)
-	if !ok {
+	c := guard.Socket(s.nc)
+	if c == nil {
 		return func() {}
 	}
 	raw, err := c.SyscallConn()

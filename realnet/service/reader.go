@@ -7,6 +7,8 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -29,10 +31,9 @@ func (s *session) readLoop() {
 		s.slot.Release()
 		s.service.forget(s)
 	}()
-	if !s.prologue() {
-		return
-	}
-	for s.consume() && s.fill() {
+	if s.prologue() {
+		for s.consume() && s.fill() {
+		}
 	}
 	s.mu.Lock()
 	ending := s.ending
@@ -50,6 +51,9 @@ func (s *session) prologue() bool {
 		if !s.fill() {
 			return false
 		}
+		if certs.BeginsTLS(s.buf[0]) {
+			return s.refuseTLS()
+		}
 		n, err := wire.ReadPrologue(s.buf, s.service.cfg.ClusterID)
 		if err == nil {
 			s.consumed = n
@@ -61,6 +65,17 @@ func (s *session) prologue() bool {
 		}
 	}
 }
+
+// refuseTLS ends a connection that begins a TLS handshake on a port that speaks clear text.
+func (s *session) refuseTLS() bool {
+	s.service.warnings.Warn("refused a connection to the client port: "+guard.Cause(certs.SpeaksTLS.String()),
+		"remote", s.nc.RemoteAddr().String(), "next", certs.SpeaksTLS.Next())
+	return s.protocolError(&wire.ProtocolError{Reason: "TLS", Answer: []byte(certs.ClearTextAnswer)})
+}
+
+// TLSRefusal is what a client port that speaks TLS answers to clear text. Every client reads it as the
+// answer to its first request.
+func TLSRefusal() []byte { return wire.AppendError(nil, command.CodeNotSupported, wire.MsgTLSOnly) }
 
 // consume handles the complete requests that are in the buffer. False: the
 // connection ends.

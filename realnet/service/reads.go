@@ -58,6 +58,7 @@ func (s *session) serveReads() bool {
 		s.yield(1)
 		r := &s.reads[i]
 		q := quota{budget: s.service.answerBudget, session: s}
+		r.Query = s.signQuery(r.Query)
 		a := s.service.evaluate(r, &views, &q)
 		r.Query = nil // it may be large, and the client may take its answer slowly
 		s.counters.query(r.Op, &a, time.Since(from)/time.Duration(len(s.reads)))

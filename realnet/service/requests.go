@@ -30,29 +30,57 @@ func (s *session) handle(r *wire.Request) bool {
 	}
 }
 
-// queueUpdate adds an update to the batch, or refuses it. The checks have Arakoon's order: the value's
-// size and the user function's name, the master, the update's size.
-func (s *session) queueUpdate(r *wire.Request) bool {
-	if err := s.service.cfg.Functions.Check(r.Update); err != nil {
-		return s.failWith(err)
+// newCall makes the call for an update. It is nil if the update is refused, or the connection has ended.
+func (s *session) newCall(r *wire.Request) (c *Call, alive bool) {
+	err := s.service.refusal(r.Update)
+	if err == nil {
+		if err, alive = s.denial(r.Update); !alive {
+			return nil, false
+		}
 	}
-	limitErr := command.DefaultLimits().Check(r.Update)
-	if code := codeOf(limitErr); code == command.CodeUnknownFailure { // the value is too large
-		return s.failWith(limitErr)
+	if err != nil {
+		if codeOf(err) == command.CodeDenied {
+			s.counters.update(r.Op, 0, command.Result{Code: command.CodeDenied}, 0)
+		}
+		return nil, s.failWith(err)
 	}
-	if s.service.cfg.ReadOnly {
-		return s.fail(command.CodeReadOnly, s.service.cfg.Name)
-	}
-	if name, ok := s.service.checkMaster(); !ok {
-		return s.fail(command.CodeNotMaster, name)
-	}
-	if limitErr != nil {
-		return s.failWith(limitErr)
-	}
-	c := &Call{Update: command.Encode(r.Update), session: s, op: r.Op, valueBytes: valueBytes(r.Update), receivedAt: time.Now(), mayClose: command.MayClose(r.Update)}
+	signed := s.signUpdate(r.Update)
+	c = &Call{Update: command.Encode(signed), needsVersion: command.NeedsVersion(signed), session: s, op: r.Op,
+		valueBytes: valueBytes(r.Update), receivedAt: time.Now(), mayClose: command.MayClose(r.Update)}
 	c.cost = len(c.Update) + stepCost*(1+command.Steps(r.Update))
-	r.Update = nil // free the much larger decoded form before waiting below
+	r.Update = nil // free the much larger decoded form before the call waits
 	c.admitErr = s.service.backend.Admit(c.Update)
+	return c, true
+}
+
+// refusal says why this node doesn't take an update; nil if it does. The checks have Arakoon's order: the
+// value's size and the user function's name, the master, the update's size.
+func (v *Service) refusal(u command.Update) error {
+	if err := v.cfg.Functions.Check(u); err != nil {
+		return err
+	}
+	limitErr := command.DefaultLimits().Check(u)
+	if code := codeOf(limitErr); code == command.CodeUnknownFailure { // the value is too large
+		return limitErr
+	}
+	if v.cfg.ReadOnly {
+		return &command.Error{Code: command.CodeReadOnly, Message: v.cfg.Name}
+	}
+	if name, ok := v.checkMaster(); !ok {
+		return &command.Error{Code: command.CodeNotMaster, Message: name}
+	}
+	return limitErr
+}
+
+// queueUpdate adds an update to the batch, or refuses it.
+func (s *session) queueUpdate(r *wire.Request) bool {
+	if change, ok := r.Update.(command.UserChange); ok {
+		return s.changeUser(r, change)
+	}
+	c, alive := s.newCall(r)
+	if c == nil {
+		return alive
+	}
 	if !s.canQueue(len(c.Update)) && (!s.submitUpdates() || !s.wait(func() bool { return s.canQueueLocked(len(c.Update)) })) {
 		return false
 	}

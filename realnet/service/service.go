@@ -24,6 +24,7 @@ type Config struct {
 	Functions command.Functions
 	Limits    guard.Limits // with the defaults filled in
 	Log       *slog.Logger
+	Audit     *guard.Audit
 
 	// The members change while the node runs, so these two are functions.
 	Singleton func() bool              // this node is the only voter: no other node can be the master

@@ -18,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -42,7 +43,8 @@ type fakeBackend struct {
 // which can't import realnet.
 var StartNode func(t *testing.T) Backend
 
-var testConfig = Config{ClusterID: "ricky", Name: "n0", Singleton: onlyVoter, Log: slog.New(slog.DiscardHandler)}
+var testConfig = Config{ClusterID: "ricky", Name: "n0", Singleton: onlyVoter, Log: slog.New(slog.DiscardHandler),
+	Audit: guard.NewAudit(slog.New(slog.DiscardHandler))}
 
 func newFakeBackend(t *testing.T) *fakeBackend {
 	d := &fakeBackend{Backend: StartNode(t), t: t}
@@ -496,7 +498,7 @@ func TestService_StrangersGetAHint(t *testing.T) {
 	addr := d.serve(nil)
 	for in, want := range map[string]string{ // any order: each is on its own
 		"GET / HTTP/1.1\r\nHost: x\r\n\r\n": "HTTP/1.1 400 Bad Request",
-		"\x16\x03\x01\x00\xf0\x01\x00":      "\x15\x03\x01\x00\x02\x02\x46",
+		"\x16\x03\x01\x00\xf0\x01\x00":      "this port speaks clear text",
 		"\x00\x00\xff\xb1\x02\x00\x00\x00":  "",
 		"SSH-2.0-OpenSSH\r\n":               "",
 	} {

@@ -4,25 +4,25 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/openvstorage/arakoon-go/core/connorder"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/tlsport"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 // session is one client's connection. Its methods that handle requests return false when the
 // connection has ended or must end.
 type session struct {
-	service *Service
-	nc      net.Conn
-	stall   time.Duration
-	wake    chan struct{} // capacity 1: for the writer
-	closed  chan struct{} // closed when dead is set
+	service    *Service
+	nc         net.Conn
+	user       string // by its certificate; command.Anonymous without one
+	unverified error  // why the certificate that it has shown doesn't count; nil as a rule
+	stall      time.Duration
+	wake       chan struct{} // capacity 1: for the writer
+	closed     chan struct{} // closed when dead is set
 	// largeReceived is set while a large update has fully arrived and waits for the node.
 	// The delay is not the client's fault, so no budget closes the connection for it.
 	largeReceived atomic.Bool
@@ -64,12 +64,15 @@ type readerState struct {
 	steps         int            // see yield
 	reads         []wire.Request // reads to be served together
 	replies       []byte         // encoded answers that the reader writes itself: all but those of submitted updates
+	failure       error          // what fail was last called with, for the audit
 	writerStarted bool           // the writer has been started
 }
 
 func newSession(v *Service, nc net.Conn) *session {
 	s := &session{service: v, nc: nc, stall: time.Duration(v.cfg.Limits.ClientStallMS) * time.Millisecond,
 		wake: make(chan struct{}, 1), closed: make(chan struct{})}
+	c := tlsport.Describe(nc)
+	s.user, s.unverified = command.UserNamed(c.Identity.Name), c.Unverified
 	s.cond = sync.NewCond(&s.mu)
 	return s
 }
@@ -99,22 +102,9 @@ func (s *session) evict() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.receiving && s.queued == 0 && !s.dead && !s.ending {
-		writeNonblocking(s.nc, wire.AppendError(nil, command.CodeMaxConnections, wire.MsgTooMany))
+		guard.WriteLast(s.nc, wire.AppendError(nil, command.CodeMaxConnections, wire.MsgTooMany))
 	}
 	s.killLocked()
-}
-
-// writeNonblocking writes as much of b as the socket accepts at once.
-func writeNonblocking(nc net.Conn, b []byte) {
-	c, ok := nc.(syscall.Conn)
-	if !ok {
-		return
-	}
-	if raw, err := c.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { // an error means that the client is gone
-			_ = unix.Send(int(fd), b, unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL)
-		})
-	}
 }
 
 // dropAnswers lets go of the answers that have not left, when the connection has ended.
@@ -143,6 +133,12 @@ func (s *session) closeGracefully() {
 
 // fail gives a failure as an answer; false if that ends the connection.
 func (s *session) fail(code command.Code, message string) bool {
+	if code == command.CodeDenied {
+		message = s.explainDenial(message)
+	}
+	if code != command.CodeNotFound { // no order fails so, and reads often do
+		s.failure = &command.Error{Code: code, Message: message}
+	}
 	if !s.submitUpdates() || !s.waitIdle() {
 		return false
 	}

@@ -29,6 +29,7 @@
 //	request.go     commands decoded           encode.go    commands encoded
 //	sequence.go    the payload of SEQUENCE, both ways
 //	response.go    answers encoded            reply.go     answers decoded, by replyreader.go
+//	users.go       our own commands, about users
 //	stats.go       the STATISTICS payload: named fields
 //	codec.go       the primitives
 //

@@ -59,6 +59,8 @@ func UpdateOp(u command.Update) Op {
 		return OpNop
 	case command.Sequence, command.Assert, command.AssertExists, command.AssertRange:
 		return OpSequence
+	case command.UserChange:
+		return OpChangeUser
 	default:
 		panic(fmt.Sprintf("wire: unknown update %T", u))
 	}
@@ -86,6 +88,8 @@ func AppendUpdate(b []byte, u command.Update) []byte {
 		return b
 	case command.Sequence:
 		return appendPayload(b, u)
+	case command.UserChange:
+		return AppendString(b, command.Encode(u))
 	default:
 		return appendPayload(b, command.Sequence{Updates: []command.Update{u}})
 	}
@@ -116,6 +120,8 @@ func QueryOp(q command.Query) Op {
 		return OpPrefixKeys
 	case command.KeyCount:
 		return OpGetKeyCount
+	case command.ListUsers:
+		return OpListUsers
 	default:
 		panic(fmt.Sprintf("wire: unknown query %T", q))
 	}
@@ -150,6 +156,8 @@ func AppendQuery(b []byte, c Consistency, q command.Query) []byte {
 		return appendRange(b, q.High, q.Low, q.Max)
 	case command.PrefixKeys:
 		return AppendInt32(AppendString(b, q.Prefix), q.Max)
+	case command.ListUsers:
+		return b
 	default:
 		panic(fmt.Sprintf("wire: unknown query %T", q))
 	}

@@ -165,7 +165,6 @@ func TestPrologue(t *testing.T) {
 		"cluster of -1 bytes": {string(unhex(t, "0000ffb101000000ffffffff")), ""},
 		"cluster of 2 GiB":    {string(unhex(t, "0000ffb101000000ffffff7f")), ""},
 		"HTTP":                {"GET / HTTP/1.1\r\n", "HTTP/1.1 400 "},
-		"TLS":                 {"\x16\x03\x01\x02\x00", "\x15\x03\x01\x00\x02\x02\x46"},
 	} {
 		_, err := ReadPrologue([]byte(tc.in), "ricky")
 		var p *ProtocolError

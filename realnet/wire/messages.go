@@ -13,3 +13,11 @@ const (
 	MsgSingleton      = "drop master not supported for singletons"
 	MsgOnWitness      = "Operation not supported on witness nodes"
 )
+
+// MsgTLSOnly, with CodeNotSupported, is the answer of a port that speaks TLS to clear text. Clients compare
+// it, so it can't change.
+const MsgTLSOnly = "this port speaks TLS only: give the client the cluster's CA (tls_ca_cert)"
+
+// Arakoon's clients know no code for a denial. It travels as CodeBadInput, the nearest that all of them
+// know and that keeps the connection, with this tag before its message. The tag is part of the format.
+const deniedTag = "denied: "

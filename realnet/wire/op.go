@@ -62,6 +62,12 @@ const (
 	OpCopyDBToHead           Op = 0x44
 	OpUserHook               Op = 0x45
 	OpLastEntries3           Op = 0x46
+
+	OpChangeUser Op = 0x60 // ours, like the next; see users.go
+	OpListUsers  Op = 0x61
+
+	// OpEnd is above all commands.
+	OpEnd = OpListUsers + 1
 )
 
 // String returns the command's name as Arakoon's texts spell it.
@@ -146,6 +152,8 @@ var layouts = map[Op]*layout{
 	OpOptDB:                  {"OPT_DB", true, true, nil},
 	OpDefragDB:               {"DEFRAG_DB", true, true, nil},
 	OpUserHook:               {"USER_HOOK", true, false, []field{fieldConsistency, fieldString}},
+	OpChangeUser:             {"CHANGE_USER", true, true, []field{fieldString}},
+	OpListUsers:              {"LIST_USERS", true, true, []field{fieldConsistency}},
 
 	OpLastEntries:     {name: "LAST_ENTRIES"},
 	OpSetInterval:     {name: "SET_INTERVAL"},
@@ -162,7 +170,7 @@ var layouts = map[Op]*layout{
 }
 
 // byOp is layouts as an array: it is looked up for every command.
-var byOp = func() (a [OpLastEntries3 + 1]*layout) {
+var byOp = func() (a [OpEnd]*layout) {
 	for op, l := range layouts { // each writes its own slot: order can't matter
 		a[op] = l
 	}

@@ -23,7 +23,7 @@ func AppendPrologue(b []byte, cluster string) []byte {
 // ReadPrologue checks the first bytes of a connection and returns how many they
 // are. ErrShort asks for more. Any other error ends the connection, as soon as
 // the offending field is complete: without a word for a client of Arakoon, with
-// a hint for a client that speaks HTTP or TLS.
+// a hint for a client that speaks HTTP.
 func ReadPrologue(b []byte, cluster string) (int, error) {
 	if len(b) < 4 {
 		return 0, ErrShort
@@ -68,13 +68,6 @@ func foreignProtocolError(b []byte, magic uint32) *ProtocolError {
 				Answer: fmt.Appendf(nil, "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\n"+
 					"Content-Length: %d\r\nConnection: close\r\n\r\n%s", len(httpHint), httpHint),
 			}
-		}
-	}
-	if b[0] == 0x16 && b[1] == 0x03 {
-		return &ProtocolError{
-			Reason: "TLS on a client port that has no TLS (tls_service = false)",
-			// A fatal alert, protocol_version.
-			Answer: []byte{0x15, 0x03, 0x01, 0x00, 0x02, 0x02, 0x46},
 		}
 	}
 	return &ProtocolError{Reason: fmt.Sprintf("prologue with magic %08x", magic)}

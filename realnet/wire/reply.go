@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
@@ -56,6 +57,9 @@ func ReadReply(r *bufio.Reader, op Op) (Reply, error) {
 		if code != command.CodeNoMagic {
 			a.Err.Message = d.text()
 		}
+		if message, denied := strings.CutPrefix(a.Err.Message, deniedTag); denied && code == command.CodeBadInput {
+			a.Err.Code, a.Err.Message = command.CodeDenied, message
+		}
 		return a, d.err
 	}
 	if d.err == nil {
@@ -67,8 +71,8 @@ func ReadReply(r *bufio.Reader, op Op) (Reply, error) {
 func (d *replyReader) result(a *Reply, op Op) {
 	switch op {
 	case OpSet, OpDelete, OpSequence, OpSyncedSequence, OpConfirm, OpAssert, OpAssertExists,
-		OpNop, OpFlushStore, OpDropMaster, OpOptDB, OpDefragDB, OpCopyDBToHead:
-	case OpPing, OpGet, OpCurrentState, OpStatistics, OpUserHook:
+		OpNop, OpFlushStore, OpDropMaster, OpOptDB, OpDefragDB, OpCopyDBToHead, OpChangeUser:
+	case OpPing, OpGet, OpCurrentState, OpStatistics, OpUserHook, OpListUsers:
 		a.Bytes = d.string()
 	case OpWhoMaster, OpTestAndSet, OpReplace, OpUserFunction:
 		a.Option = d.option()

@@ -29,7 +29,7 @@ func DecodeRequest(frame []byte) (Request, error) {
 		r.Consistency = c.consistency()
 		r.Name = c.text()
 	case OpExists, OpGet, OpAssert, OpAssertExists, OpMultiGet, OpMultiGetOption, OpPrefixKeys,
-		OpRange, OpRangeEntries, OpRevRangeEntries:
+		OpRange, OpRangeEntries, OpRevRangeEntries, OpListUsers:
 		r.Consistency = c.consistency()
 		r.Query = c.query(r.Op)
 	case OpGetKeyCount:
@@ -42,6 +42,10 @@ func DecodeRequest(frame []byte) (Request, error) {
 		r.Update = s
 	case OpSet, OpConfirm, OpDelete, OpDeletePrefix, OpTestAndSet, OpReplace, OpUserFunction, OpNop:
 		r.Update = c.update(r.Op)
+	case OpChangeUser:
+		var err error
+		r.Update, err = decodeUserChange(c.string())
+		return r, err
 	default: // no fields
 	}
 	return r, nil
@@ -50,7 +54,7 @@ func DecodeRequest(frame []byte) (Request, error) {
 // IsUpdate reports whether a command, as a Scanner has found it, goes through the log.
 func IsUpdate(frame []byte) bool {
 	switch c := (requestReader{b: frame}); Op(uint32(c.int32())) {
-	case OpSet, OpConfirm, OpDelete, OpDeletePrefix, OpTestAndSet, OpReplace, OpUserFunction, OpNop, OpSequence, OpSyncedSequence:
+	case OpSet, OpConfirm, OpDelete, OpDeletePrefix, OpTestAndSet, OpReplace, OpUserFunction, OpNop, OpSequence, OpSyncedSequence, OpChangeUser:
 		return true
 	default:
 		return false
@@ -124,6 +128,8 @@ func (c *requestReader) query(op Op) command.Query {
 		return command.RangeEntries{First: c.bound(), Last: c.bound(), Max: c.int32()}
 	case OpRevRangeEntries:
 		return command.RevRangeEntries{High: c.bound(), Low: c.bound(), Max: c.int32()}
+	case OpListUsers:
+		return command.ListUsers{}
 	default:
 		panic("wire: " + op.String() + " is no query")
 	}

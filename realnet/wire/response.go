@@ -10,6 +10,9 @@ import (
 
 // AppendError appends a failure. CodeNoMagic travels without its message.
 func AppendError(b []byte, code command.Code, message string) []byte {
+	if code == command.CodeDenied {
+		code, message = command.CodeBadInput, deniedTag+message
+	}
 	b = binary.LittleEndian.AppendUint32(b, uint32(code))
 	if code == command.CodeNoMagic {
 		return b
@@ -63,7 +66,7 @@ func StreamAnswer(b []byte, op Op, a command.Answer, flush func([]byte) []byte) 
 	switch op {
 	case OpExists:
 		return AppendBool(b, a.Found)
-	case OpGet:
+	case OpGet, OpListUsers:
 		return streamString(b, a.Value, flush)
 	case OpGetKeyCount:
 		return AppendInt64(b, a.Count)

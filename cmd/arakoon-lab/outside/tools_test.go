@@ -50,7 +50,7 @@ func TestEncryptionThatIsNotThere(t *testing.T) {
 	require.NoError(t, os.WriteFile(p.ConfigPath(), []byte(text), 0o600))
 	said, code := p.run("server", "--node", name)
 	require.NotZero(t, code)
-	require.Contains(t, said, "clear_text")
+	require.Contains(t, said, "has no tls_cert")
 	text = strings.Replace(text, "[global]", "[global]\nclear_text = true", 1)
 	require.NoError(t, os.WriteFile(p.ConfigPath(), []byte(text), 0o600))
 	p.start(name)

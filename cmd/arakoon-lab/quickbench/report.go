@@ -104,7 +104,7 @@ func (w *watch) do() {
 // profile fetches a node's CPU profile of the next seconds into a file.
 func profile(c *cluster.Cluster, name string, seconds int, path string) error {
 	page := fmt.Sprintf("/debug/pprof/profile?seconds=%d", seconds)
-	b, err := adminport.Ask(context.Background(), c.Config().ClusterID, http.MethodGet, c.Config().Node(name), page)
+	b, err := adminport.Ask(context.Background(), c.Config(), http.MethodGet, c.Config().Node(name), page)
 	if err != nil {
 		return err
 	}

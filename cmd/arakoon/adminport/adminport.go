@@ -10,13 +10,13 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
@@ -41,32 +41,25 @@ type Refusal struct {
 // Error gives the node's name and its text.
 func (e *Refusal) Error() string { return "node " + e.Node + ": " + e.Text }
 
+// Is makes a refusal for lack of an identity or a role a client.ErrDenied.
+func (e *Refusal) Is(target error) bool {
+	return target == client.ErrDenied && e.Reason == admin.ReasonDenied
+}
+
 // Ask sends a request for a path to a node of a cluster and returns the body of the
-// answer; with a *Refusal if it says anything but 200. client.ErrUnavailable or
-// ErrOwnMachine: the node wasn't reached.
-func Ask(ctx context.Context, cluster, method string, n *ini.Node, path string) ([]byte, error) {
+// answer; with a *Refusal if it says anything but 200. client.ErrUnavailable,
+// client.ErrTLS or ErrOwnMachine: the node wasn't reached.
+func Ask(ctx context.Context, cfg *ini.Config, method string, n *ini.Node, path string) ([]byte, error) {
 	if n.AdminPort == 0 {
 		return nil, fmt.Errorf("node %s: %w", n.Name, ErrNone)
 	}
-	host := n.AdminHost()
-	if net.ParseIP(host).IsUnspecified() { // it listens everywhere, so there too
-		host = n.IPs[0]
-	}
-	address := "http://" + net.JoinHostPort(host, strconv.Itoa(n.AdminPort)) + path
-	req, err := http.NewRequestWithContext(ctx, method, address, http.NoBody)
+	dialer, err := cfg.AdminDialer()
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set(admin.ClusterHeader, cluster)
-	req.Header.Set(admin.NodeHeader, n.Name)
-	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	resp, err := c.Do(req)
+	resp, err := send(ctx, dialer, cfg.ClusterID, method, n, path)
 	if err != nil {
-		var say *url.Error
-		if errors.As(err, &say) {
-			err = say.Err // the address is in it
-		}
-		return nil, unreached(n, err)
+		return nil, unreached(n, certs.Explain(err))
 	}
 	defer func() { _ = resp.Body.Close() }() // all was read
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
@@ -76,10 +69,30 @@ func Ask(ctx context.Context, cluster, method string, n *ini.Node, path string) 
 	if resp.StatusCode == http.StatusMisdirectedRequest {
 		return nil, unreached(n, errors.New(strings.TrimSpace(string(body))))
 	}
+	if resp.StatusCode == http.StatusUpgradeRequired {
+		return nil, unreached(n, &certs.Error{Mistake: certs.SpeaksTLS})
+	}
 	if resp.StatusCode != http.StatusOK {
 		return body, refusal(n.Name, resp, strings.TrimSpace(string(body)))
 	}
 	return body, nil
+}
+
+// send sends a request on a connection of its own. The dialer brings TLS along, if there is any.
+func send(ctx context.Context, dialer certs.Dialer, cluster, method string, n *ini.Node, path string) (*http.Response, error) {
+	host := n.AdminHost()
+	if net.ParseIP(host).IsUnspecified() { // it listens everywhere, so there too
+		host = n.IPs[0]
+	}
+	address := net.JoinHostPort(host, strconv.Itoa(n.AdminPort))
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, http.NoBody)
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set(admin.ClusterHeader, cluster)
+	req.Header.Set(admin.NodeHeader, n.Name)
+	dial := func(context.Context, string, string) (net.Conn, error) { return dialer.Dial(ctx, n.Name, address) }
+	return (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(req)
 }
 
 // refusal reads an answer other than 200. Builds of version 2 send no code, and their one sentence
@@ -96,6 +109,9 @@ func refusal(node string, resp *http.Response, text string) *Refusal {
 func unreached(n *ini.Node, err error) error {
 	if net.ParseIP(n.AdminHost()).IsLoopback() && !IsHere(n) {
 		return fmt.Errorf("node %s: %w (%w)", n.Name, ErrOwnMachine, err)
+	}
+	if errors.As(err, new(*certs.Error)) {
+		return fmt.Errorf("node %s: %w: %w", n.Name, client.ErrTLS, err)
 	}
 	return fmt.Errorf("node %s: %w: %w", n.Name, client.ErrUnavailable, err)
 }
@@ -116,12 +132,12 @@ func IsHere(n *ini.Node) bool {
 
 // Status asks a node for its status page. A brief one costs the node no view of its
 // store.
-func Status(ctx context.Context, cluster string, n *ini.Node, brief bool) (page admin.StatusPage, err error) {
+func Status(ctx context.Context, cfg *ini.Config, n *ini.Node, brief bool) (page admin.StatusPage, err error) {
 	path := "/statusz"
 	if brief {
 		path += "?brief"
 	}
-	body, err := Ask(ctx, cluster, http.MethodGet, n, path)
+	body, err := Ask(ctx, cfg, http.MethodGet, n, path)
 	if err != nil {
 		return page, err
 	}

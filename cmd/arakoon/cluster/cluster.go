@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
@@ -30,6 +31,9 @@ type Options struct {
 	// Settings are further options of a new cluster's file. Each stands where the
 	// table of options wants it: in [global], or in every node's section.
 	Settings []Setting
+	// TLS locks a new cluster as "arakoon tls init" does; so does the environment variable TLSEnv, if it
+	// isn't empty. PlainAdmin lets its admin ports speak plain HTTP too.
+	TLS, PlainAdmin bool
 	// Tiny adds TinySettings to a new cluster; so does the environment variable
 	// TinyEnv, if it isn't empty.
 	Tiny bool
@@ -44,9 +48,10 @@ type Options struct {
 
 // Cluster is a set of nodes, each a process or stopped.
 type Cluster struct {
-	opts  Options
-	cfg   atomic.Pointer[ini.Config]
-	spawn *spawner
+	opts   Options
+	cfg    atomic.Pointer[ini.Config]
+	dialer atomic.Pointer[certs.Dialer]
+	spawn  *spawner
 
 	mu       sync.Mutex
 	binaries map[string]string   // of nodes that run another one than the rest
@@ -62,6 +67,7 @@ func Open(opts Options) (*Cluster, error) {
 	if opts.Tiny || os.Getenv(TinyEnv) != "" {
 		opts.Settings = append(TinySettings(), opts.Settings...) // the last one counts
 	}
+	opts.TLS = opts.TLS || os.Getenv(TLSEnv) != ""
 	dir, err := filepath.Abs(opts.Dir)
 	if err != nil {
 		return nil, err
@@ -69,7 +75,7 @@ func Open(opts Options) (*Cluster, error) {
 	opts.Dir = dir
 	path := filepath.Join(dir, ConfigName)
 	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
-		if err := writeConfig(opts, path); err != nil {
+		if err := create(opts, path); err != nil {
 			return nil, err
 		}
 	}
@@ -95,7 +101,12 @@ func (c *Cluster) load(path string) error {
 			return err
 		}
 	}
+	d, err := cfg.ClientDialer()
+	if err != nil {
+		return err
+	}
 	c.cfg.Store(cfg)
+	c.dialer.Store(&d)
 	return nil
 }
 
@@ -117,9 +128,13 @@ func (c *Cluster) Address(name string) string {
 	return net.JoinHostPort(n.IPs[0], strconv.Itoa(n.ClientPort))
 }
 
+// Dialer connects to client ports as the cluster's file says.
+func (c *Cluster) Dialer() certs.Dialer { return *c.dialer.Load() }
+
 // ClientConfig is what a client needs to know.
 func (c *Cluster) ClientConfig() client.Config {
-	cfg := client.Config{Cluster: c.Config().ClusterID}
+	d := c.Dialer()
+	cfg := client.Config{Cluster: c.Config().ClusterID, TLS: d.TLS, TLSOptional: d.Optional}
 	for _, name := range c.Names() {
 		cfg.Nodes = append(cfg.Nodes, client.Node{Name: name, Addresses: []string{c.Address(name)}})
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -10,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/tlssetup"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
 
@@ -26,6 +28,9 @@ type Setting struct{ Key, Value string }
 
 // TinyEnv is the environment variable that makes every new cluster a tiny one.
 const TinyEnv = "ARAKOON_TEST_TINY"
+
+// TLSEnv is the environment variable that makes every new cluster speak TLS.
+const TLSEnv = "ARAKOON_TEST_TLS"
 
 // TinySettings make everything happen all the time that otherwise takes hours:
 // small segments, a checkpoint every second, and hardly any log behind it.
@@ -58,6 +63,22 @@ func placeOf(key string) ini.Place {
 		}
 	}
 	return ini.PlaceGlobal
+}
+
+// create writes a new cluster's file, and its certificates. It leaves no file after an error, or the next
+// Open would go on with it in clear text.
+func create(opts Options, path string) error {
+	if err := writeConfig(opts, path); err != nil || !opts.TLS {
+		return err
+	}
+	cfg, _, err := ini.LoadClient(path)
+	if err == nil {
+		_, err = tlssetup.Init(cfg, tlssetup.Options{PlainAdmin: opts.PlainAdmin})
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	return nil
 }
 
 // writeConfig lays out a new cluster.

@@ -1,12 +1,16 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/tlssetup"
+	"github.com/openvstorage/arakoon-go/realnet/authority"
 )
 
 // Machines come and go in the cluster's file only. Nodes that run don't read it again, and
@@ -18,10 +22,26 @@ func (c *Cluster) Add(name, datacentre string) error {
 	if err != nil {
 		return err
 	}
-	return c.edit(func(text string) string {
+	err = c.Edit(func(text string) string {
 		return withNodes(text, append(c.Names(), name)) + nodeSection(c.opts, name, datacentre, ports)
 	})
+	if err != nil || c.Config().TLS.CA == "" {
+		return err
+	}
+	ca, err := c.Authority()
+	if err == nil {
+		err = tlssetup.IssueNode(ca, c.Config(), c.Config().Node(name))
+	}
+	return errors.Join(err, c.Reload())
 }
+
+// Authority opens the CA of a cluster that speaks TLS.
+func (c *Cluster) Authority() (*authority.Authority, error) {
+	return authority.Open(filepath.Dir(c.Config().TLS.CA))
+}
+
+// Reload reads the cluster's file again, after something else has changed it.
+func (c *Cluster) Reload() error { return c.load(c.ConfigPath()) }
 
 // Drop takes a node that doesn't run out of the file. Its folder stays.
 func (c *Cluster) Drop(name string) error {
@@ -29,12 +49,12 @@ func (c *Cluster) Drop(name string) error {
 		return fmt.Errorf("node %s still runs", name)
 	}
 	rest := slices.DeleteFunc(c.Names(), func(n string) bool { return n == name })
-	return c.edit(func(text string) string { return withNodes(withoutSection(text, name), rest) })
+	return c.Edit(func(text string) string { return withNodes(withoutSection(text, name), rest) })
 }
 
 // Set adds an option to [global].
 func (c *Cluster) Set(s Setting) error {
-	return c.edit(func(text string) string {
+	return c.Edit(func(text string) string {
 		return strings.Replace(text, "[global]\n", fmt.Sprintf("[global]\n%s = %s\n", s.Key, s.Value), 1)
 	})
 }
@@ -58,11 +78,14 @@ func (c *Cluster) WriteTwin(name, dir string) error {
 		return err
 	}
 	twin := withoutSection(string(text), name) + nodeSection(opts, name, c.Config().Node(name).Datacentre, ports)
+	if n := c.Config().Node(name); n.TLSCert != "" {
+		twin += fmt.Sprintf("tls_cert = %s\ntls_key = %s\n", n.TLSCert, n.TLSKey)
+	}
 	return os.WriteFile(filepath.Join(dir, ConfigName), []byte(twin), 0o644)
 }
 
-// edit replaces the file in one step: a node that was just started may be reading it.
-func (c *Cluster) edit(change func(text string) string) error {
+// Edit replaces the file in one step: a node that was just started may be reading it.
+func (c *Cluster) Edit(change func(text string) string) error {
 	path := c.ConfigPath()
 	text, err := os.ReadFile(path)
 	if err != nil {

@@ -31,7 +31,7 @@ func (c *Cluster) ask(ctx context.Context, name string, brief bool) (admin.Statu
 	}
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
-	return adminport.Status(ctx, c.Config().ClusterID, n, brief)
+	return adminport.Status(ctx, c.Config(), n, brief)
 }
 
 // WaitMaster waits until a node serves as master, and returns its name.
@@ -113,6 +113,6 @@ func (c *Cluster) pause(ctx context.Context, what string, why error) error {
 func (c *Cluster) Ready(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
-	_, err := adminport.Ask(ctx, c.Config().ClusterID, http.MethodGet, c.Config().Node(name), "/readyz")
+	_, err := adminport.Ask(ctx, c.Config(), http.MethodGet, c.Config().Node(name), "/readyz")
 	return err
 }

@@ -72,7 +72,7 @@ func (c *Changer) Warnings(ctx context.Context) []string { return RunSurvey(ctx,
 // findMaster returns when a master has told of the members.
 func (c *Changer) findMaster(ctx context.Context) error {
 	if c.master != nil {
-		if m := ask(ctx, c.File.ClusterID, c.master).membership; m != nil && leads(m) && m.Cluster == c.last.Cluster {
+		if m := ask(ctx, c.File, c.master).membership; m != nil && leads(m) && m.Cluster == c.last.Cluster {
 			c.last = m
 			return nil
 		}
@@ -213,6 +213,8 @@ func (c *Changer) onPostError(a *attempt, err error) (done bool, _ error) {
 	switch {
 	case errors.Is(err, adminport.ErrOwnMachine), errors.Is(err, adminport.ErrNone):
 		return c.watch(a, err)
+	case errors.Is(err, client.ErrDenied), errors.Is(err, client.ErrTLS):
+		return false, err
 	case !errors.As(err, &said):
 		a.order.Repeated = a.order.Repeated || !unsent(err)
 	case said.Status == http.StatusServiceUnavailable: // it stops, and may have taken it
@@ -254,7 +256,7 @@ func (c *Changer) reportWaiting(a *attempt, what string) {
 func (c *Changer) post(ctx context.Context, o *core.Order) (state admin.OrderState, err error) {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout) // a master that hangs will be replaced
 	defer cancel()
-	body, err := adminport.Ask(ctx, c.File.ClusterID, http.MethodPost, c.master, admin.OrderPath(o))
+	body, err := adminport.Ask(ctx, c.File, http.MethodPost, c.master, admin.OrderPath(o))
 	if err == nil {
 		err = json.Unmarshal(body, &state)
 	}

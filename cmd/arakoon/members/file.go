@@ -2,6 +2,7 @@ package members
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,7 +27,12 @@ func File(cfg *ini.Config, ms *client.Membership) (string, error) {
 	}
 	sections := []string{global(copyOf(old, "global"), cfg.ClusterID, ms).String()}
 	for i := range ms.Members {
-		sections = append(sections, member(copyOf(old, ms.Members[i].Name), &ms.Members[i]).String())
+		s := member(copyOf(old, ms.Members[i].Name), &ms.Members[i])
+		if _, ok := s.Lookup("tls_cert"); !ok && cfg.TLS.CA != "" && ms.Protection.Certificate != nil { // where arakoon tls puts them
+			s.set("tls_cert", filepath.Join(filepath.Dir(cfg.TLS.CA), s.Name+".crt"))
+			s.set("tls_key", filepath.Join(filepath.Dir(cfg.TLS.CA), s.Name+".key"))
+		}
+		sections = append(sections, s.String())
 	}
 	for _, s := range old.Sections { // a learner needn't be a member, and other sections aren't nodes
 		if n := cfg.Node(s.Name); s.Name != "global" && old.Section(s.Name) == s && ms.Find(s.Name) == nil && (n == nil || n.Learner) {

@@ -15,7 +15,7 @@ import (
 // waits half of MasterTimeout for an answer: a node that was just started creates its files first.
 func (c *Changer) checkNewcomer(ctx context.Context, n *ini.Node) error {
 	for end := time.Now().Add(c.MasterTimeout / 2); ; {
-		a := ask(ctx, c.File.ClusterID, n)
+		a := ask(ctx, c.File, n)
 		if a.err == nil || errors.Is(a.err, ErrOldBuild) || time.Now().After(end) || pause(ctx) != nil {
 			return checkJoinable(a, c.last.Cluster)
 		}

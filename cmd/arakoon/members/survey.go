@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
@@ -40,8 +41,13 @@ type answer struct {
 }
 
 // ask asks one node, at its client port: that is open to other machines.
-func ask(ctx context.Context, cluster string, n *ini.Node) answer {
-	c, err := client.New(client.Config{Cluster: cluster, FixedNodes: true, Nodes: []client.Node{{Name: n.Name, Addresses: clientAddresses(n)}}})
+func ask(ctx context.Context, file *ini.Config, n *ini.Node) answer {
+	d, err := file.ClientDialer()
+	if err != nil {
+		return answer{node: n, err: err}
+	}
+	c, err := client.New(client.Config{Cluster: file.ClusterID, TLS: d.TLS, TLSOptional: d.Optional, FixedNodes: true,
+		Nodes: []client.Node{{Name: n.Name, Addresses: clientAddresses(n)}}})
 	if err != nil {
 		return answer{node: n, err: err}
 	}
@@ -97,7 +103,7 @@ func RunSurvey(ctx context.Context, file *ini.Config) *Survey {
 	start := func(n *ini.Node) {
 		if key := n.Name + " " + addressText(n); !asked[key] && len(asked) < maxQuestions {
 			asked[key] = true
-			go func() { answers <- ask(ctx, file.ClusterID, n) }()
+			go func() { answers <- ask(ctx, file, n) }()
 		}
 	}
 	for i := range file.Nodes {
@@ -170,6 +176,8 @@ func (s *Survey) noAnswerError() error {
 		switch a := s.answers[name]; {
 		case errors.Is(a.err, ErrOldBuild):
 			return fmt.Errorf("%s: %w", name, a.err)
+		case errors.As(a.err, new(*certs.Error)):
+			return fmt.Errorf("%w to %s: %w", client.ErrTLS, name, a.err)
 		case a.err != nil:
 			why = append(why, name+": "+a.err.Error())
 		case a.membership.Cluster == "":
@@ -256,6 +264,22 @@ func (s *Survey) Warnings() (all []string) {
 		if m := s.answers[name].membership; s.isOurCluster(m) && m.File.MayFound {
 			all = append(all, fmt.Sprintf("%s was started with a file by which, on empty directories, it could found a second cluster. "+
 				"Next: put cluster_incarnation = %s into [global] there", name, m.Cluster))
+		}
+	}
+	return all
+}
+
+// Protection is what a node says of its TLS and users.
+type Protection struct {
+	Node string
+	client.Protection
+}
+
+// Protections lists that for the nodes that have answered, by name.
+func (s *Survey) Protections() (all []Protection) {
+	for _, name := range s.names() {
+		if m := s.answers[name].membership; m != nil {
+			all = append(all, Protection{name, m.Protection})
 		}
 	}
 	return all

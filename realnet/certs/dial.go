@@ -1,0 +1,73 @@
+package certs
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"os"
+)
+
+// ClientConfig returns the configuration of connections to nodes. Each handshake uses the files as they
+// are then. The node's certificate must have the name that is the configuration's ServerName, unless
+// anyNode is set.
+func (f *Files) ClientConfig(p Protocol, anyNode bool) *tls.Config {
+	c := p.Config()
+	c.InsecureSkipVerify = true // VerifyConnection does it: RootCAs could not follow the file
+	c.VerifyConnection = func(s tls.ConnectionState) error {
+		if anyNode {
+			s.ServerName = ""
+		}
+		return f.Current().verifyNode(s.PeerCertificates, s.ServerName)
+	}
+	// Also a certificate that the node won't accept is shown: its refusal then says why.
+	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		if own := f.Current().Certificate; own != nil {
+			return own, nil
+		}
+		return &tls.Certificate{}, nil
+	}
+	return c
+}
+
+// Dialer connects to nodes. The zero Dialer speaks clear text.
+type Dialer struct {
+	TLS *tls.Config // nil: clear text. Without a ServerName, the node's name is expected
+	// Optional lets a connection be made in clear text if the handshake fails, while a cluster moves to
+	// TLS. It protects from nobody.
+	Optional bool
+	// Connect makes the TCP connection; nil: net.Dialer.DialContext.
+	Connect func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// Dial connects to the named node. A mistake in the set-up of TLS is an *Error. In TLS 1.3 the node
+// judges this side's certificate after Dial has returned: pass the error of the first read to Explain.
+func (d Dialer) Dial(ctx context.Context, node, address string) (net.Conn, error) {
+	if d.Connect == nil {
+		d.Connect = new(net.Dialer).DialContext
+	}
+	socket, err := d.Connect(ctx, "tcp", address)
+	if err != nil || d.TLS == nil {
+		return socket, err
+	}
+	c := d.TLS.Clone()
+	if c.ServerName == "" {
+		c.ServerName = node
+	}
+	conn := tls.Client(socket, c)
+	if err = conn.HandshakeContext(ctx); err == nil {
+		return clientConn{conn}, nil
+	}
+	_ = socket.Close() // the handshake's error says it all
+	if d.Optional && ctx.Err() == nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+		return d.Connect(ctx, "tcp", address)
+	}
+	return nil, Explain(err)
+}
+
+// clientConn is a connection that Dial has made.
+type clientConn struct{ *tls.Conn }
+
+// Close closes the socket. That of tls.Conn first sends an alert, which waits for seconds if the other
+// side doesn't read; all our protocols notice by themselves when they are cut short.
+func (c clientConn) Close() error { return c.NetConn().Close() }

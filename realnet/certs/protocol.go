@@ -1,0 +1,114 @@
+package certs
+
+import (
+	"cmp"
+	"crypto/tls"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Protocol says which TLS is spoken. The zero Protocol is 1.3 and 1.2, with forward secrecy and
+// authenticated encryption only.
+type Protocol struct {
+	MinVersion uint16 // 0: 1.2
+	// Suites are the cipher suites below 1.3. Nil: the modern ones; if MinVersion is lower than 1.2, also
+	// those with CBC or with RSA key exchange, which Arakoon's old clients need.
+	Suites []uint16
+}
+
+// ParseVersion reads a version as tls_version has it.
+func ParseVersion(text string) (version uint16, ok bool) {
+	version, ok = map[string]uint16{"1.0": tls.VersionTLS10, "1.1": tls.VersionTLS11, "1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13}[text]
+	return version, ok
+}
+
+// Legacy reports whether versions below 1.2 are spoken.
+func (p Protocol) Legacy() bool { return p.MinVersion != 0 && p.MinVersion < tls.VersionTLS12 }
+
+// Modern returns p without the versions below 1.2.
+func (p Protocol) Modern() Protocol {
+	p.MinVersion = max(p.MinVersion, tls.VersionTLS12)
+	return p
+}
+
+// Config returns a configuration that speaks p. Sessions are never resumed, so that each connection is
+// judged by the CAs and the date of its own time.
+func (p Protocol) Config() *tls.Config {
+	if p.Suites == nil && p.Legacy() {
+		p.Suites = matching("ALL")
+	} else if p.Suites == nil {
+		p.Suites = slices.Concat(matching("ECDHE+AESGCM"), matching("CHACHA20"))
+	}
+	return &tls.Config{MinVersion: cmp.Or(p.MinVersion, tls.VersionTLS12), CipherSuites: p.Suites,
+		SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true}
+}
+
+// suites are the cipher suites of crypto/tls below 1.3, without RC4 and 3DES: each with its name in
+// OpenSSL, and the keywords of ciphers(1) that select it besides ALL, DEFAULT, HIGH.
+var suites = []struct {
+	id             uint16
+	name, keywords string
+}{
+	{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, "ECDHE-ECDSA-AES128-GCM-SHA256", ecdheECDSA + "AES AES128 AESGCM TLSv1.2"},
+	{tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, "ECDHE-ECDSA-AES256-GCM-SHA384", ecdheECDSA + "AES AES256 AESGCM TLSv1.2"},
+	{tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, "ECDHE-ECDSA-CHACHA20-POLY1305", ecdheECDSA + "CHACHA20 TLSv1.2"},
+	{tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256, "ECDHE-ECDSA-AES128-SHA256", ecdheECDSA + "AES AES128 CBC SHA256 TLSv1.2"},
+	{tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA, "ECDHE-ECDSA-AES128-SHA", ecdheECDSA + "AES AES128 CBC SHA SHA1 TLSv1 TLSv1.0"},
+	{tls.TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA, "ECDHE-ECDSA-AES256-SHA", ecdheECDSA + "AES AES256 CBC SHA SHA1 TLSv1 TLSv1.0"},
+	{tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, "ECDHE-RSA-AES128-GCM-SHA256", ecdheRSA + "AES AES128 AESGCM TLSv1.2"},
+	{tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384, "ECDHE-RSA-AES256-GCM-SHA384", ecdheRSA + "AES AES256 AESGCM TLSv1.2"},
+	{tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256, "ECDHE-RSA-CHACHA20-POLY1305", ecdheRSA + "CHACHA20 TLSv1.2"},
+	{tls.TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256, "ECDHE-RSA-AES128-SHA256", ecdheRSA + "AES AES128 CBC SHA256 TLSv1.2"},
+	{tls.TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA, "ECDHE-RSA-AES128-SHA", ecdheRSA + "AES AES128 CBC SHA SHA1 TLSv1 TLSv1.0"},
+	{tls.TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA, "ECDHE-RSA-AES256-SHA", ecdheRSA + "AES AES256 CBC SHA SHA1 TLSv1 TLSv1.0"},
+	{tls.TLS_RSA_WITH_AES_128_GCM_SHA256, "AES128-GCM-SHA256", plainRSA + "AES AES128 AESGCM TLSv1.2"},
+	{tls.TLS_RSA_WITH_AES_256_GCM_SHA384, "AES256-GCM-SHA384", plainRSA + "AES AES256 AESGCM TLSv1.2"},
+	{tls.TLS_RSA_WITH_AES_128_CBC_SHA256, "AES128-SHA256", plainRSA + "AES AES128 CBC SHA256 TLSv1.2"},
+	{tls.TLS_RSA_WITH_AES_128_CBC_SHA, "AES128-SHA", plainRSA + "AES AES128 CBC SHA SHA1 SSLv3"},
+	{tls.TLS_RSA_WITH_AES_256_CBC_SHA, "AES256-SHA", plainRSA + "AES AES256 CBC SHA SHA1 SSLv3"},
+}
+
+// The keywords for key exchange and authentication.
+const (
+	ecdhe      = "ECDH ECDHE EECDH kECDHE kEECDH "
+	ecdheECDSA = ecdhe + "ECDSA aECDSA "
+	ecdheRSA   = ecdhe + "aRSA "
+	plainRSA   = "RSA kRSA aRSA "
+)
+
+// matching returns the suites that have all of the keywords, which + joins.
+func matching(keywords string) (ids []uint16) {
+	for _, s := range suites {
+		has := strings.Fields("ALL DEFAULT HIGH " + s.name + " " + s.keywords)
+		if !slices.ContainsFunc(strings.Split(keywords, "+"), func(k string) bool { return !slices.Contains(has, k) }) {
+			ids = append(ids, s.id)
+		}
+	}
+	return ids
+}
+
+// ParseSuites reads a cipher list of OpenSSL (ciphers(1)). As there, unknown words select nothing, and a
+// list that selects nothing is an error. The order is left to crypto/tls.
+func ParseSuites(list string) ([]uint16, error) {
+	var chosen, banned []uint16
+	for _, word := range strings.FieldsFunc(list, func(r rune) bool { return strings.ContainsRune(":, \t", r) }) {
+		switch word[0] {
+		case '!':
+			banned = append(banned, matching(word[1:])...)
+		case '-':
+			chosen = without(chosen, matching(word[1:]))
+		case '+', '@': // they only reorder
+		default:
+			chosen = append(without(chosen, matching(word)), matching(word)...)
+		}
+	}
+	if chosen = without(chosen, banned); len(chosen) == 0 {
+		return nil, fmt.Errorf("it selects none of the cipher suites that there are, such as %s and %s", suites[0].name, suites[len(suites)-1].name)
+	}
+	return chosen, nil
+}
+
+func without(ids, others []uint16) []uint16 {
+	return slices.DeleteFunc(ids, func(id uint16) bool { return slices.Contains(others, id) })
+}

@@ -1,0 +1,125 @@
+package service
+
+import (
+	"errors"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+)
+
+// The store decides what a user may read and write, at the instance of each request (package kvstore/access).
+// The service says in whose name a request comes, keeps denied updates out of the log, and decides about
+// orders to this node.
+
+// signUpdate returns the update in the session's name. Before all nodes speak the version that has users,
+// there are none, and no name is needed.
+func (s *session) signUpdate(u command.Update) command.Update {
+	if s.user == command.Anonymous || s.service.backend.Version() < command.UsersVersion {
+		return u
+	}
+	return command.UpdateAs{User: s.user, Update: u}
+}
+
+// signQuery returns the query in the session's name.
+func (s *session) signQuery(q command.Query) command.Query {
+	if s.user == command.Anonymous {
+		return q
+	}
+	return command.QueryAs{User: s.user, Query: q}
+}
+
+// denial returns the store's denial of an update without a trip through the log, so that a client without
+// a role can't fill the disks. It is nil if the update is to be submitted. This node's newest policy only
+// gives the hint; the denial is a linearizable read, behind the connection's earlier updates.
+func (s *session) denial(u command.Update) (denied error, alive bool) {
+	if s.service.backend.Policy().CheckUpdate(s.user, u) == nil {
+		return nil, true
+	}
+	if !s.submitUpdates() || !s.waitIdle() {
+		return nil, false
+	}
+	view, refusal := s.leasedView()
+	if view == nil {
+		if refusal == nil {
+			return nil, false
+		}
+		return refusal, true
+	}
+	defer view.Release()
+	return view.Policy().CheckUpdate(s.user, u), true
+}
+
+// explainDenial adds to a denial why the client's certificate doesn't count, if that is so.
+func (s *session) explainDenial(message string) string {
+	if s.unverified == nil {
+		return message
+	}
+	return message + "; its certificate is ignored: " + s.unverified.Error()
+}
+
+// orderNeeds has the commands that are orders to this node, each with the role that it needs on all keys.
+var orderNeeds = map[wire.Op]command.Role{
+	wire.OpGetDB:      command.RoleRead,
+	wire.OpFlushStore: command.RoleAdmin, wire.OpCollapseTLogs: command.RoleAdmin, wire.OpCopyDBToHead: command.RoleAdmin,
+	wire.OpOptDB: command.RoleAdmin, wire.OpDefragDB: command.RoleAdmin, wire.OpDropMaster: command.RoleAdmin,
+}
+
+// serveOrder carries out an order if the session's user may give it, and writes its line of the audit.
+func (s *session) serveOrder(r *wire.Request, do func(*wire.Request) bool) bool {
+	s.failure = nil
+	var alive bool
+	if err := s.service.backend.Policy().Require(s.user, command.Grant{Role: orderNeeds[r.Op]}); err != nil {
+		alive = s.failWith(err)
+	} else if alive = do(r); !alive && s.failure == nil {
+		s.failure = errBrokenOff
+	}
+	s.audit(r.Op.String(), "", s.failure)
+	return alive
+}
+
+var errBrokenOff = errors.New("the connection ended first")
+
+// audit records an order that has ended with err.
+func (s *session) audit(verb, object string, err error) {
+	o := guard.Order{Verb: verb, Object: object, User: s.user, Remote: s.nc.RemoteAddr(), Outcome: guard.Done}
+	if err != nil {
+		o.Outcome, o.Reason = guard.Failed, err.Error()
+	}
+	if codeOf(err) == command.CodeDenied {
+		o.Outcome = guard.Denied
+	}
+	s.service.cfg.Audit.Record(o)
+}
+
+// changeUser serves a change of users or roles, and writes its line of the audit once it has an outcome.
+func (s *session) changeUser(r *wire.Request, change command.UserChange) bool {
+	verb, object := wire.DescribeChange(change)
+	if !s.submitUpdates() || !s.waitIdle() {
+		return false
+	}
+	s.failure = nil
+	c, alive := s.newCall(r)
+	if c != nil {
+		s.batch, s.batchBytes = append(s.batch, c), len(c.Update)
+		alive = s.submitUpdates() && s.waitIdle()
+		s.failure = s.outcome(c)
+	}
+	if codeOf(s.failure) != command.CodeNotMaster { // else it is an order to another node
+		s.audit(verb, object, s.failure)
+	}
+	return alive
+}
+
+// outcome returns what a submitted update has failed with; nil if it was executed.
+func (s *session) outcome(c *Call) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !c.done || c.answer.Err == nil && c.answer.Result == nil {
+		return errBrokenOff
+	}
+	if r := c.result(); r.Code != command.CodeOK {
+		return &command.Error{Code: r.Code, Message: r.Message}
+	}
+	return nil
+}
