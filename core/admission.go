@@ -35,7 +35,7 @@ const maxFreezeBackoff = 5
 // mustReport says whether this node has something to tell the master: that it lacks a vote, or
 // that its address isn't the one in the log.
 func (n *Node) mustReport() bool {
-	if n.identity.genesis == nil || n.cfg.speaks() < membersVersion {
+	if n.identity.genesis == nil {
 		return false
 	}
 	address := n.cfg.Seats[n.cfg.Self].Address

@@ -295,7 +295,7 @@ func TestReadmission_AVoterThatSpeaksWithoutGrantingIsNotLost(t *testing.T) {
 }
 
 func TestAddress_IsNotWrittenWhileANodeCouldNotReadIt(t *testing.T) {
-	c := newClusterOf(t, RuleMajority, seatsOf("a b c"))
+	c := atVersion2(t, "a b c")
 	m := c.elect()
 	c.run(testLease / 2)
 	require.Equal(t, Instance(1), m.node.Last(), "the barrier only")

@@ -29,16 +29,13 @@ var ErrEnvelope = errors.New("core: malformed envelope")
 //	|   u8    |  u8  |  u8  | u8 |   16    |   16    |  16   |  u64  | by kind |
 //	+---------+------+------+----+---------+---------+-------+-------+---------+
 //
-// The first byte is 3 more than the version in which it is written; version 2 has no epoch.
+// The first byte is 3 more than the version in which it is written.
 // Framing and checksum are core/frame's: one frame carries many envelopes.
 func AppendEnvelope(dst []byte, e *Envelope) []byte {
 	dst = append(dst, envelopeVersion+max(e.Version, OldestVersion), byte(e.Msg.Kind()), byte(e.From), byte(e.To))
 	dst = append(dst, e.Cluster[:]...)
 	dst = append(dst, e.FromInc[:]...)
 	dst = append(dst, e.ToInc[:]...)
-	if max(e.Version, OldestVersion) < membersVersion {
-		return appendMessage(dst, e.Msg)
-	}
 	dst = appendMessage(appendUint64(dst, uint64(e.Epoch)), e.Msg)
 	if m, ok := e.Msg.(*Identity); ok {
 		dst = appendMemberID(dst, m.AckedBy)
@@ -61,11 +58,9 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 	if version > OldestVersion {
 		e.Version = version
 	}
-	if version >= membersVersion {
-		e.Epoch = d.instance()
-	}
+	e.Epoch = d.instance()
 	e.Msg = decodeMessage(&d, kind)
-	if m, ok := e.Msg.(*Identity); ok && version >= membersVersion {
+	if m, ok := e.Msg.(*Identity); ok {
 		m.AckedBy = MemberID(d.U32())
 	}
 	if e.Msg == nil || !d.Done() {

@@ -193,6 +193,10 @@ func prose(msg Message) string {
 		return fmt.Sprintf("fetch %d..%d", m.From, m.Through)
 	case *Entries:
 		return fmt.Sprintf("entries %s, commit %d", proseEntries(m.Entries), m.Commit)
+	case *Report:
+		return "report: no vote"
+	case *ReportReply:
+		return "reply to the report"
 	default:
 		panic(fmt.Sprintf("no words for %T", msg))
 	}

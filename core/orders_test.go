@@ -131,7 +131,7 @@ func TestOrders_RefusedForWhatTheySay(t *testing.T) {
 	c.refuses(orderOf(VerbAddLearner, strings.Repeat("n", 250), ""), "make room")
 
 	founded(t, "a b c d e f g h i").refuses(orderOf(VerbAdd, "j", ""), "at most 9 voters")
-	newCluster(t, 3).refuses(orderOf(VerbAdd, "d", ""), "speaks version 2")
+	atVersion2(t, "a b c").refuses(orderOf(VerbAdd, "d", ""), "speaks version 2")
 }
 
 // The voter fails in the very moment before the order.

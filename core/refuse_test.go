@@ -113,7 +113,7 @@ func TestEnvelope_CountsBeyondTheLimitAreRefused(t *testing.T) {
 		require.ErrorIs(t, err, ErrEnvelope, name)
 	}
 	blank := AppendEnvelope(nil, &Envelope{Msg: &Identity{}})
-	blank = append(blank[:len(blank)-4], 0xff, 0xff, 0xff, 0x7f) // the length of its genesis
+	copy(blank[len(blank)-8:], "\xff\xff\xff\x7f") // the length of its genesis, before the member id
 	_, err := DecodeEnvelope(blank)
 	require.ErrorIs(t, err, ErrEnvelope)
 }

@@ -18,10 +18,12 @@ import "fmt"
 //	2  KindVersion, KindBatch2; a genesis may say with which version the cluster began;
 //	   the apply chain has the lengths of what a KindBatch2 gives back, not the bytes
 //	3  members change: KindMembers, KindNoop, provisional waivers, Report, the epoch in envelopes
+//	4  users and roles: updates with their caller's name, changes of users; stores and
+//	   snapshots hold them
 const (
 	OldestVersion = Version - 1
 	// Version is the newest that this build speaks.
-	Version byte = 3
+	Version byte = 4
 )
 
 // NewerError says that a cluster has gone on to a version that this build doesn't speak.
@@ -183,8 +185,6 @@ func (e *Envelope) SaidIn(version byte) bool {
 	switch m := e.Msg.(type) {
 	case *Identity:
 		return m.Genesis == nil || m.Genesis.Version <= version
-	case *Report, *ReportReply:
-		return version >= membersVersion
 	case *Accept:
 		for _, v := range m.Values {
 			if v.Needs() > version {

@@ -15,6 +15,16 @@ func (c *cluster) speak(k int, version byte) {
 	c.restart(k)
 }
 
+// atVersion2 is a cluster whose log is of the version in which members can't change.
+func atVersion2(t *testing.T, list string) *cluster {
+	c := newClusterOf(t, RuleMajority, seatsOf(list))
+	for _, h := range c.hosts {
+		h.cfg.Speaks = 2
+		c.start(h)
+	}
+	return c
+}
+
 func (c *cluster) versions() (all []byte) {
 	for _, h := range c.hosts {
 		v, _ := h.node.Version()
@@ -28,25 +38,25 @@ func TestVersion_RisesOnceEveryNodeSpeaksTheHigherOne(t *testing.T) {
 	c.propose(c.elect(), "a")
 	for k := range c.hosts {
 		c.run(10 * time.Second)
-		require.Equal(t, []byte{2, 2, 2}, c.versions(), "%d nodes speak more", k)
+		require.Equal(t, []byte{OldestVersion, OldestVersion, OldestVersion}, c.versions(), "%d nodes speak more", k)
 		c.speak(k, Version)
 	}
-	c.until("the new version", 10*time.Second, func() bool { return string(c.versions()) == string([]byte{3, 3, 3}) })
+	c.until("the new version", 10*time.Second, func() bool { return string(c.versions()) == string([]byte{Version, Version, Version}) })
 	_, since := c.hosts[0].node.Version()
-	require.Equal(t, string(VersionValue(3)), c.chosen[since])
+	require.Equal(t, string(VersionValue(Version)), c.chosen[since])
 	c.run(10 * time.Second)
 	for i, v := range c.chosen {
 		require.True(t, i == since || Value(v).Kind() != KindVersion, "once is enough")
 	}
 
 	c.speak(1, Version)
-	require.Equal(t, []byte{3, 3, 3}, c.versions(), "a restart forgets nothing")
+	require.Equal(t, []byte{Version, Version, Version}, c.versions(), "a restart forgets nothing")
 	h := c.hosts[1]
 	h.cfg.Speaks = OldestVersion
 	_, err := New(h.cfg, h.durable, c.now)
 	newer := new(NewerError)
 	require.True(t, errors.As(err, &newer), "an old build starts: %v", err)
-	require.Equal(t, &NewerError{Cluster: 3, Since: since, Speaks: 2}, newer)
+	require.Equal(t, &NewerError{Cluster: Version, Since: since, Speaks: OldestVersion}, newer)
 }
 
 // Two nodes go forward and back again, as long as one has stayed.
@@ -57,7 +67,7 @@ func TestVersion_TheWayBackIsOpenUntilTheLastNodeGoesForward(t *testing.T) {
 			c.speak(k, v)
 			c.elect()
 			c.run(5 * time.Second)
-			require.Equal(t, []byte{2, 2, 2}, c.versions())
+			require.Equal(t, []byte{OldestVersion, OldestVersion, OldestVersion}, c.versions())
 		}
 	}
 }
@@ -74,7 +84,7 @@ func TestVersion_AClusterBeginsWithWhatAllOfItsVotersSpeak(t *testing.T) {
 		}
 		m := c.elect()
 		v, since := m.node.Version()
-		require.Equal(t, old, v == 2)
+		require.Equal(t, old, v == OldestVersion)
 		require.Zero(t, since, "no entry brought it")
 		require.Equal(t, KindBatch2, m.node.Batch([][]byte{nil}).Kind())
 	}
@@ -91,29 +101,28 @@ func TestVersion_WaitsForASilentVoterAndNotForAWipedOne(t *testing.T) {
 	}
 	c.crash(2)
 	c.run(time.Minute)
-	require.Equal(t, byte(2), c.versions()[0])
+	require.Equal(t, OldestVersion, c.versions()[0])
 	c.wipe(2)
 	c.speak(2, Version)
-	c.until("the new version", 20*time.Second, func() bool { return c.versions()[0] == 3 })
+	c.until("the new version", 20*time.Second, func() bool { return c.versions()[0] == Version })
 	require.False(t, c.hosts[2].node.Voter())
 }
 
 func TestNewerError_SaysWhatToDo(t *testing.T) {
 	newer := append([]byte{settingVersion + 1, Version + 1, 7, 0, 0, 0, 0, 0, 0, 0}, "what nobody knows yet"...)
 	_, err := DecodeSetting(newer)
-	require.EqualError(t, err, "this cluster speaks version 4 since instance 7, this build up to 3: start the newer build again")
+	require.EqualError(t, err, "this cluster speaks version 5 since instance 7, this build up to 4: start the newer build again")
 }
 
 // What a version has no words for is not said in it.
 func TestEnvelope_SaidIn(t *testing.T) {
 	entries := func(v Value) []Entry { return []Entry{{1, Ballot{1, 1}, val("a")}, {2, Ballot{1, 1}, v}} }
-	for _, v := range []Value{VersionValue(3), noop, {KindMembers}, WaiverValue(Waiver{Datacentre: "a", Provisional: true}), {KindBatch2, 0, 0, 0, 0}} {
+	for _, v := range []Value{VersionValue(Version), VersionValue(OldestVersion), noop, {KindMembers}, WaiverValue(Waiver{Datacentre: "a", Provisional: true}), {KindBatch2, 0, 0, 0, 0}} {
 		for _, m := range []Message{&Accept{Values: []Value{val("a"), v}}, &Promise{Entries: entries(v)}, &Entries{Entries: entries(v)}} {
 			e := Envelope{Msg: m}
-			require.True(t, e.SaidIn(3))
-			require.Equal(t, v.Kind() == KindBatch2, e.SaidIn(2), "%T with a value of kind %d", m, v.Kind())
+			require.True(t, e.SaidIn(Version))
+			require.Equal(t, string(v) != string(VersionValue(Version)), e.SaidIn(OldestVersion), "%T with a value of kind %d", m, v.Kind())
 		}
 	}
-	require.False(t, (&Envelope{Msg: &Identity{Genesis: &Genesis{Version: 3}}}).SaidIn(2))
-	require.False(t, (&Envelope{Msg: &Report{}}).SaidIn(2))
+	require.False(t, (&Envelope{Msg: &Identity{Genesis: &Genesis{Version: Version}}}).SaidIn(OldestVersion))
 }

@@ -108,11 +108,8 @@ func NextMessage(b []byte) (msg, rest []byte, err error) {
 	return b[:n:n], b[n:], nil
 }
 
-// localSeats is the first version in which each process numbers the nodes by itself.
-const localSeats = 3
-
 // Envelopes appends the envelopes among a frame's messages to envs. They get the seats that the
-// receiver has for the two ends of the connection; in version 2 they must have them already.
+// receiver has for the two ends of the connection, since each process numbers the nodes by itself.
 func Envelopes(envs []core.Envelope, msgs []byte, from, to core.Seat) ([]core.Envelope, error) {
 	for len(msgs) > 0 {
 		msg, rest, err := NextMessage(msgs)
@@ -123,12 +120,7 @@ func Envelopes(envs []core.Envelope, msgs []byte, from, to core.Seat) ([]core.En
 		if err != nil {
 			return envs, err
 		}
-		if env.Version >= localSeats {
-			env.From, env.To = from, to
-		}
-		if env.From != from || env.To != to {
-			return envs, fmt.Errorf("%w: from seat %d to %d on the connection of %d to %d", ErrAddress, env.From, env.To, from, to)
-		}
+		env.From, env.To = from, to
 		envs = append(envs, env)
 		msgs = rest
 	}

@@ -219,11 +219,10 @@ func TestReader_TellsTheAddresseeAndSkips(t *testing.T) {
 }
 
 func TestEnvelopes_GetTheSeatsOfTheConnection(t *testing.T) {
-	e := core.Envelope{From: 5, To: 6, Version: localSeats, Msg: &core.Probe{}}
-	envs, err := Envelopes(nil, AppendEnvelope(nil, &e), 1, 2)
-	require.NoError(t, err)
-	require.Equal(t, []core.Seat{1, 2}, []core.Seat{envs[0].From, envs[0].To})
-	e.Version--
-	_, err = Envelopes(nil, AppendEnvelope(nil, &e), 1, 2)
-	require.ErrorIs(t, err, ErrAddress, "an older peer means the same seats in what it says")
+	for _, version := range []byte{core.OldestVersion, core.Version} {
+		e := core.Envelope{From: 5, To: 6, Version: version, Msg: &core.Probe{}}
+		envs, err := Envelopes(nil, AppendEnvelope(nil, &e), 1, 2)
+		require.NoError(t, err)
+		require.Equal(t, []core.Seat{1, 2}, []core.Seat{envs[0].From, envs[0].To})
+	}
 }

@@ -26,13 +26,17 @@ func oneEndpoint(t *testing.T) *endpoint {
 func connectAs(t *testing.T, e *endpoint) net.Conn {
 	t.Helper()
 	conn := dialRaw(t, e)
-	_, err := conn.Write(handshake.AppendHello(nil, hello(2, 2, "ricky", "n1", "n0")))
+	_, err := conn.Write(handshake.AppendHello(nil, hello(core.Version, core.Version, "ricky", "n1", "n0")))
 	require.NoError(t, err)
 	msg, _, err := handshake.Read(conn)
 	require.NoError(t, err)
 	version, reason, err := handshake.DecodeWelcome(msg)
 	require.NoError(t, err)
 	require.NotZero(t, version, reason)
+	_, err = conn.Write(handshake.AppendIntroduction(nil, handshake.Introduction{Identity: e.identity}))
+	require.NoError(t, err)
+	_, err = handshake.ReadIntroduction(conn)
+	require.NoError(t, err)
 	return conn
 }
 
@@ -40,9 +44,10 @@ func say(t *testing.T, conn net.Conn, envs ...core.Envelope) {
 	t.Helper()
 	var msgs [][]byte
 	for i := range envs {
+		envs[i].Version = core.Version
 		msgs = append(msgs, core.AppendEnvelope(nil, &envs[i]))
 	}
-	_, err := conn.Write(frameOf(2, msgs...))
+	_, err := conn.Write(frameOf(core.Version, msgs...))
 	require.NoError(t, err)
 }
 

@@ -286,12 +286,9 @@ func TestTransport_BadFramesDropTheConnection(t *testing.T) {
 		c.Nodes = append(c.Nodes, Node{Name: "n1", IPs: []string{"127.0.0.1"}, MessagingPort: 1})
 	})
 	st := &es[0].stats
-	envelope := func(from, to core.Seat) []byte {
-		e := chosen(from, to, 1)
-		e.Version = 2 // whose seats are checked
-		return core.AppendEnvelope(nil, &e)
-	}
-	flipped := frameOf(2, envelope(1, 0))
+	e := chosen(1, 0, 1)
+	envelope := core.AppendEnvelope(nil, &e)
+	flipped := frameOf(core.Version, envelope)
 	flipped[20] ^= 1
 	for _, c := range []struct {
 		what  string
@@ -300,17 +297,13 @@ func TestTransport_BadFramesDropTheConnection(t *testing.T) {
 	}{
 		{"length", []byte{255, 255, 255, 255, 0, 0, 0, 0, 0, 0, 0, 0, 1}, st.badLength.Load},
 		{"crc", flipped, st.badCRC.Load},
-		{"version", frameOf(7, envelope(1, 0)), st.badVersion.Load},
-		{"message size", endedFrame([]byte{2, 9, 0, 0, 0, 'x'}), st.badMessage.Load},
-		{"envelope", frameOf(2, []byte("no envelope")), st.badMessage.Load},
-		{"sender", frameOf(2, envelope(0, 0)), st.badAddress.Load},
-		{"addressee", frameOf(2, envelope(1, 1)), st.badAddress.Load},
+		{"version", frameOf(7, envelope), st.badVersion.Load},
+		{"message size", endedFrame([]byte{core.Version, 9, 0, 0, 0, 'x'}), st.badMessage.Load},
+		{"envelope", frameOf(core.Version, []byte("no envelope")), st.badMessage.Load},
 	} {
 		before := c.count()
-		conn := dialRaw(t, es[0])
-		_, err := conn.Write(append(handshake.AppendHello(nil, hello(2, 2, "ricky", "n1", "n0")), c.bytes...))
-		require.NoError(t, err)
-		_, _, err = handshake.Read(conn)
+		conn := connectAs(t, es[0])
+		_, err := conn.Write(c.bytes)
 		require.NoError(t, err)
 		_, err = conn.Read(make([]byte, 1))
 		require.Error(t, err, "%s: the connection stays open", c.what)
