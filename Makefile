@@ -15,6 +15,10 @@ PLANTED = -tags planted -overlay $$($(GO) run ./cmd/mutation overlay)
 ifneq ($(TINY),)
 export ARAKOON_TEST_TINY := $(TINY)
 endif
+# TLS=1 lets the clusters of torture, heal, members and golden speak mutual TLS only.
+ifneq ($(TLS),)
+export ARAKOON_TEST_TLS := $(TLS)
+endif
 
 .PHONY: help
 help: ## this list
@@ -115,7 +119,7 @@ mutate: ## random small changes of the code that decides and stores: which does 
 ##@ Real processes
 
 .PHONY: torture
-torture: ## real processes: 20 kills of the master, 10 of all three, 20 stops (TORTURE=flags TINY=1)
+torture: ## real processes: 20 kills of the master, 10 of all three, 20 stops (TORTURE=flags TINY=1 TLS=1)
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
 	@bin/arakoon-lab torture $(TORTURE)
 
@@ -261,7 +265,7 @@ COVER = -cover -coverpkg=./core/...,./kvstore/...
 COVERED ?= 95
 
 .PHONY: golden
-golden: ## replays the real Arakoon's recorded traffic, byte for byte (TINY=1)
+golden: ## replays the real Arakoon's recorded traffic, byte for byte (TINY=1 TLS=1)
 	@$(GO) run ./cmd/arakoon-lab golden
 
 .PHONY: tidy
@@ -277,7 +281,7 @@ status: ## runs targets and writes their last lines into docs/status.md (WHAT='d
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
 NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
-	mutants torture "torture TINY=1" upgrade heal members attack attack-planted outside bigstore catchup handover steady sites fuzz
+	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade heal members attack attack-planted outside bigstore catchup handover steady sites fuzz
 
 .PHONY: ci
 ci: ## what continuous integration runs

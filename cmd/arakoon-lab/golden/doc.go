@@ -22,6 +22,8 @@
 // values renamed, judged by the model alone: a server that knows the rows by
 // heart does not pass.
 //
+// With ARAKOON_TEST_TLS set, the same bytes travel inside mutual TLS.
+//
 // The last line is machine-readable; the exit code is 1 if anything failed:
 //
 //	arakoon-lab golden rows=167 matched=163 overridden=4 failed=0 renamed=ok

@@ -2,13 +2,18 @@ package golden
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
 	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/authority"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
@@ -22,6 +27,7 @@ type server struct {
 	cluster string
 	home    string
 	addr    string
+	dialer  certs.Dialer
 }
 
 // tiny makes everything happen while the rows are replayed that otherwise takes
@@ -30,6 +36,20 @@ func tiny(c *realnet.Config) {
 	c.TLogMaxEntries, c.TLogMaxSize = 10, 64<<10
 	c.CheckpointEntries, c.CheckpointPeriod = 20, time.Second
 	c.RetentionBytes, c.RetentionEntries = 64<<10, 10
+}
+
+// lock lets the client port speak mutual TLS only, and returns what a client needs for it.
+func lock(c *realnet.Config) (*tls.Config, error) {
+	const user = "golden"
+	ca, err := authority.Create(filepath.Join(c.Home, "tls"), time.Now().AddDate(1, 0, 0))
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(ca.Issue(authority.Subject{Name: nodeName, Node: true}), ca.Issue(authority.Subject{Name: user})); err != nil {
+		return nil, err
+	}
+	c.TLS = realnet.TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(nodeName), Key: ca.KeyPath(nodeName)}, Service: true, ValidateService: true}
+	return client.LoadTLS(ca.CAPath(), ca.CertPath(user), ca.KeyPath(user))
 }
 
 func startServer(clusterID string) (*server, error) {
@@ -45,7 +65,12 @@ func startServer(clusterID string) (*server, error) {
 	if os.Getenv(cluster.TinyEnv) != "" {
 		tiny(&cfg)
 	}
-	s.Server, err = realnet.Start(cfg)
+	if os.Getenv(cluster.TLSEnv) != "" {
+		s.dialer.TLS, err = lock(&cfg)
+	}
+	if err == nil {
+		s.Server, err = realnet.Start(cfg)
+	}
 	if err != nil {
 		_ = os.RemoveAll(home)
 		return nil, err
@@ -59,7 +84,7 @@ func startServer(clusterID string) (*server, error) {
 }
 
 func (s *server) waitForMaster() error {
-	c, err := client.New(client.Config{Cluster: s.cluster, Nodes: []client.Node{{Name: nodeName, Addresses: []string{s.addr}}}})
+	c, err := client.New(client.Config{Cluster: s.cluster, TLS: s.dialer.TLS, Nodes: []client.Node{{Name: nodeName, Addresses: []string{s.addr}}}})
 	if err != nil {
 		return err
 	}
@@ -72,7 +97,9 @@ func (s *server) waitForMaster() error {
 	return nil
 }
 
-func (s *server) dial() (net.Conn, error) { return net.Dial("tcp", s.addr) }
+func (s *server) dial() (net.Conn, error) {
+	return s.dialer.Dial(context.Background(), nodeName, s.addr)
+}
 
 func (s *server) stop() {
 	_ = s.Close() // its data is thrown away

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -38,10 +39,12 @@ type Conn struct {
 	r  *bufio.Reader
 }
 
-// Dial connects and says the prologue.
-func Dial(ctx context.Context, address, cluster string) (*Conn, error) {
-	d := net.Dialer{Timeout: dialTimeout}
-	nc, err := d.DialContext(ctx, "tcp", address)
+// Dial connects and says the prologue. Under TLS the certificate may be that of any node.
+func Dial(ctx context.Context, d certs.Dialer, address, cluster string) (*Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout) // for the handshake
+	defer cancel()
+	d.Connect = (&net.Dialer{Timeout: dialTimeout}).DialContext
+	nc, err := d.Dial(ctx, "", address)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -98,7 +99,7 @@ func TestReceivePassesOverEveryShape(t *testing.T) {
 			return wire.AppendInt32(wire.AppendOK(nil), 5) // DELETE_PREFIX
 		}
 	})
-	c, err := Dial(t.Context(), f.l.Addr().String(), "c")
+	c, err := Dial(t.Context(), certs.Dialer{}, f.l.Addr().String(), "c")
 	require.NoError(t, err)
 	defer c.Close()
 	get := func(key string) []byte { return wire.AppendQuery(nil, wire.Consistency{}, command.Get{Key: key}) }

@@ -3,11 +3,15 @@ package load
 import (
 	"context"
 	"sync"
+
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
 // Router knows the master's address for many connections. When it is lost, one of
 // them looks for the next one, and the others wait for it.
 type Router struct {
+	Dialer certs.Dialer // of all connections; zero: clear text
+
 	find func(ctx context.Context) (string, error)
 
 	mu      sync.Mutex
@@ -46,7 +50,7 @@ func (r *Router) dial(ctx context.Context, cluster string) (*Conn, string, error
 	if err != nil {
 		return nil, "", err
 	}
-	c, err := Dial(ctx, address, cluster)
+	c, err := Dial(ctx, r.Dialer, address, cluster)
 	if err != nil {
 		r.Lost(address)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/load"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -37,10 +38,16 @@ type result struct {
 	cpu float64 // microseconds of processor time of the servers per request
 }
 
+// fixed is the router to one address.
+func fixed(d certs.Dialer, address string) *load.Router {
+	r := load.NewRouter(func(context.Context) (string, error) { return address, nil })
+	r.Dialer = d
+	return r
+}
+
 // ask measures clients that each send a request and wait for the answer.
-func (o *options) ask(ctx context.Context, address, cluster string, k *kind, clients int, pids []int, beside func()) (r result, err error) {
-	c := load.Closed{Router: load.NewRouter(func(context.Context) (string, error) { return address, nil }),
-		Cluster: cluster, Clients: clients, Source: k.source}
+func (o *options) ask(ctx context.Context, to *load.Router, cluster string, k *kind, clients int, pids []int, beside func()) (r result, err error) {
+	c := load.Closed{Router: to, Cluster: cluster, Clients: clients, Source: k.source}
 	var before time.Duration
 	r.Window, err = c.Measure(ctx, warmUp, o.duration, func() {
 		before = cpuOf(pids...)

@@ -14,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/lab"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/load"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
 // options of a run.
@@ -105,10 +106,11 @@ func start(ctx context.Context, o *options, folder, binary string) (*bench, erro
 	for _, name := range c.Names() {
 		b.pids = append(b.pids, c.PID(name))
 	}
-	router := load.NewRouter(func(context.Context) (string, error) { return c.Address(master), nil })
-	fill := load.Batches{Router: router, Cluster: c.Config().ClusterID, Keys: keys, Conns: 4, Steps: 200, Window: 4}
+	fill := load.Batches{Router: b.router(), Cluster: c.Config().ClusterID, Keys: keys, Conns: 4, Steps: 200, Window: 4}
 	return b, fill.Run(ctx)
 }
+
+func (b *bench) router() *load.Router { return fixed(b.c.Dialer(), b.c.Address(b.master)) }
 
 func (b *bench) all(ctx context.Context) error {
 	printHeader()
@@ -129,12 +131,12 @@ func (b *bench) all(ctx context.Context) error {
 
 // ask measures one kind of load with one number of clients.
 func (b *bench) ask(ctx context.Context, k *kind, clients int, beside func()) (result, error) {
-	return b.o.ask(ctx, b.c.Address(b.master), b.c.Config().ClusterID, k, clients, b.pids, beside)
+	return b.o.ask(ctx, b.router(), b.c.Config().ClusterID, k, clients, b.pids, beside)
 }
 
 // row measures the echo, then the cluster.
 func (b *bench) row(ctx context.Context, k *kind, clients int) (row, error) {
-	echo, err := b.o.ask(ctx, b.echo.Address, k.name[:1], k, clients, []int{b.echo.PID}, nil)
+	echo, err := b.o.ask(ctx, fixed(certs.Dialer{}, b.echo.Address), k.name[:1], k, clients, []int{b.echo.PID}, nil)
 	if err != nil {
 		return row{}, fmt.Errorf("echo: %w", err)
 	}

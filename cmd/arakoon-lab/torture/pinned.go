@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/model"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -26,8 +27,8 @@ const (
 // them all when it continues, and must not answer one of them from what it knew.
 type pinned struct {
 	w       *workload
-	address string
-	cluster string
+	cluster *cluster.Cluster
+	node    string
 	seed    uint64
 
 	stop   context.CancelFunc
@@ -74,13 +75,13 @@ func (p *pinned) end() int64 {
 
 // session is one connection, until it closes.
 func (p *pinned) session(ctx context.Context, rng *rand.Rand, id int) {
-	conn, err := net.DialTimeout("tcp", p.address, time.Second)
+	conn, err := p.cluster.Dialer().Dial(ctx, p.node, p.cluster.Address(p.node))
 	if err != nil {
 		return // the node is down: the next round comes
 	}
 	defer func() { _ = conn.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	if _, err := conn.Write(wire.AppendPrologue(nil, p.cluster)); err != nil {
+	if _, err := conn.Write(wire.AppendPrologue(nil, p.cluster.Config().ClusterID)); err != nil {
 		return
 	}
 	queue := make(chan asked, pinnedWindow)

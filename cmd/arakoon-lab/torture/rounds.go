@@ -120,7 +120,7 @@ func (t *torture) stopMaster(ctx context.Context) (string, error) {
 }
 
 func (t *torture) pin(name string) *pinned {
-	return &pinned{w: t.load, cluster: t.cluster.Config().ClusterID, seed: t.rng.Uint64(), address: t.cluster.Address(name)}
+	return &pinned{w: t.load, cluster: t.cluster, node: name, seed: t.rng.Uint64()}
 }
 
 // since waits for the first update that was sent after an event and acknowledged.

@@ -60,7 +60,7 @@ func control(o *options) error {
 	if err := buildCommit(lastWithoutReadmission, binary); err != nil {
 		return err
 	}
-	t, err := prepare(o, "control", binary, cluster.Options{})
+	t, err := prepare(o, "control", binary, cluster.Options{ClearText: true})
 	if err != nil {
 		return err
 	}

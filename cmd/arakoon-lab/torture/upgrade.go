@@ -26,7 +26,7 @@ func upgrade(o *options) error {
 		return err
 	}
 	this := build{before.version + 1, o.Binary}
-	t, err := prepare(o, "", before.binary, cluster.Options{})
+	t, err := prepare(o, "", before.binary, cluster.Options{ClearText: true})
 	if err != nil {
 		return err
 	}

@@ -53,13 +53,15 @@ func down(c *cluster.Cluster) error {
 
 // router finds a cluster's master for the load.
 func (b *bench) router(c *cluster.Cluster) *load.Router {
-	return load.NewRouter(func(ctx context.Context) (string, error) {
+	r := load.NewRouter(func(ctx context.Context) (string, error) {
 		name, err := lab.Master(ctx, c)
 		if err != nil {
 			return "", err
 		}
 		return c.Address(name), nil
 	})
+	r.Dialer = c.Dialer()
+	return r
 }
 
 // closed measures clients that wait for their answers, after a warm-up.

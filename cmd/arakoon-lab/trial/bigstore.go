@@ -231,7 +231,7 @@ func (t *bigTrial) firstGet(ctx context.Context) (time.Duration, error) {
 		if err := t.c.Ended()[t.node]; err != nil {
 			return false, err
 		}
-		c, err := load.Dial(ctx, t.c.Address(t.node), t.c.Config().ClusterID)
+		c, err := load.Dial(ctx, t.c.Dialer(), t.c.Address(t.node), t.c.Config().ClusterID)
 		if err != nil {
 			return false, err
 		}

@@ -42,7 +42,7 @@ func (b *book) write(ctx context.Context, router *load.Router, cluster string) {
 		if err != nil {
 			return
 		}
-		c, err := load.Dial(ctx, address, cluster)
+		c, err := load.Dial(ctx, router.Dialer, address, cluster)
 		if err == nil {
 			stop := context.AfterFunc(ctx, c.Close)
 			b.session(ctx, c)

@@ -34,7 +34,7 @@ func others(c *cluster.Cluster, name string) []string {
 
 // collapse makes a node drop what its log need not keep, but so many segments.
 func collapse(ctx context.Context, c *cluster.Cluster, name string, leave int) (int, error) {
-	conn, err := load.Dial(ctx, c.Address(name), c.Config().ClusterID)
+	conn, err := load.Dial(ctx, c.Dialer(), c.Address(name), c.Config().ClusterID)
 	if err != nil {
 		return 0, err
 	}

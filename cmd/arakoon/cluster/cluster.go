@@ -34,6 +34,8 @@ type Options struct {
 	// TLS locks a new cluster as "arakoon tls init" does; so does the environment variable TLSEnv, if it
 	// isn't empty. PlainAdmin lets its admin ports speak plain HTTP too.
 	TLS, PlainAdmin bool
+	// ClearText leaves a new cluster without TLS, whatever TLSEnv says.
+	ClearText bool
 	// Tiny adds TinySettings to a new cluster; so does the environment variable
 	// TinyEnv, if it isn't empty.
 	Tiny bool
@@ -67,7 +69,7 @@ func Open(opts Options) (*Cluster, error) {
 	if opts.Tiny || os.Getenv(TinyEnv) != "" {
 		opts.Settings = append(TinySettings(), opts.Settings...) // the last one counts
 	}
-	opts.TLS = opts.TLS || os.Getenv(TLSEnv) != ""
+	opts.TLS = opts.TLS || !opts.ClearText && os.Getenv(TLSEnv) != ""
 	dir, err := filepath.Abs(opts.Dir)
 	if err != nil {
 		return nil, err
