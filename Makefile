@@ -235,7 +235,7 @@ oracle: ## compares the Go version of the spec (model/spec) with the original (O
 ##@ Speed
 
 .PHONY: quickbench
-quickbench: ## updates and reads per second beside an echo of the same frames (QUICKBENCH=flags)
+quickbench: ## updates and reads per second beside an echo of the same frames (QUICKBENCH=flags; --tls: with TLS and without)
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
 	@bin/arakoon-lab quickbench $(QUICKBENCH)
 

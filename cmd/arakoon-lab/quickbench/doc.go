@@ -17,6 +17,13 @@
 // With --against BINARY a second cluster runs that one, and both are measured in
 // turn, --rounds times each; the table has the medians, and their ratio.
 //
+// With --tls the same is done with a cluster that speaks mutual TLS and one in clear text. "in TLS" is the
+// share of the three nodes' CPU profile, from one more run, that lies in crypto/tls without the socket
+// below it; "more cpu" is the share of the time per request that clear text doesn't need. The clients
+// encrypt on the same machine, which the ratio includes. The last line has ratio and share for each row:
+//
+//	quickbench tls=mutual updates_1=0.90 tls_share=0.03 ...
+//
 // With --profile DIR the processes' CPU profiles of the largest updates and reads
 // runs are written there, and the top of the master's is printed.
 package quickbench

@@ -24,6 +24,7 @@ type options struct {
 	duration time.Duration
 	profile  string
 	against  string // another binary; empty: none
+	tls      bool
 	rounds   int
 }
 
@@ -39,6 +40,8 @@ func Run(ctx context.Context, args []string) error {
 	do := measure
 	if o.against != "" {
 		do = versus
+	} else if o.tls {
+		do = withTLS
 	}
 	return o.Lab.Run(ctx, func() error { return do(ctx, &o) })
 }
@@ -50,9 +53,13 @@ func (o *options) parse(args []string) error {
 	f.DurationVar(&o.duration, "duration", 5*time.Second, "of each measurement")
 	f.StringVar(&o.profile, "profile", "", "`folder` for CPU profiles at the most clients; empty: none")
 	f.StringVar(&o.against, "against", "", "another `binary`, measured in turn with the first")
-	f.IntVar(&o.rounds, "rounds", 5, "of both binaries, with --against")
+	f.BoolVar(&o.tls, "tls", false, "a cluster with mutual TLS, measured in turn with one in clear text")
+	f.IntVar(&o.rounds, "rounds", 5, "of both clusters, with --against or --tls")
 	if err := lab.Parse(f, args); err != nil {
 		return err
+	}
+	if o.tls && (o.against != "" || o.profile != "") {
+		return fmt.Errorf("--tls goes with neither --against nor --profile: %w", lab.ErrUsage)
 	}
 	if o.rounds < 1 {
 		return fmt.Errorf("--rounds %d: at least one is needed", o.rounds)
@@ -69,7 +76,7 @@ func (o *options) parse(args []string) error {
 
 // measure starts everything, runs all measurements and prints them.
 func measure(ctx context.Context, o *options) error {
-	b, err := start(ctx, o, "", o.Binary)
+	b, err := start(ctx, o, "", cluster.Options{})
 	if err != nil {
 		return err
 	}
@@ -89,14 +96,11 @@ type bench struct {
 	echo   *lab.Child
 }
 
-// start runs a cluster of a binary in a subfolder, and writes every key once.
-func start(ctx context.Context, o *options, folder, binary string) (*bench, error) {
-	c, err := o.Open(folder, cluster.Options{})
+// start runs a cluster in a subfolder, and writes every key once.
+func start(ctx context.Context, o *options, folder string, layout cluster.Options) (*bench, error) {
+	c, err := o.Open(folder, layout)
 	if err != nil {
 		return nil, err
-	}
-	for _, name := range c.Names() {
-		c.Use(name, binary)
 	}
 	master, err := lab.Up(ctx, c)
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
 )
 
 // worst is the least share of the other binary's rate that counts as no loss.
@@ -30,7 +32,7 @@ func versus(ctx context.Context, o *options) error {
 	}
 	var sides [2]*bench
 	for i, binary := range []string{o.Binary, o.against} {
-		b, err := start(ctx, o, strconv.Itoa(i), binary)
+		b, err := start(ctx, o, strconv.Itoa(i), cluster.Options{Binary: binary})
 		if err != nil {
 			return fmt.Errorf("%s: %w", binary, err)
 		}
