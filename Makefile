@@ -135,6 +135,11 @@ heal members:
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
 	@bin/arakoon-lab $@ $($(shell echo $@ | tr a-z A-Z))
 
+.PHONY: tls
+tls: ## each mistake of TLS in words; under load, certificates rolled and clear text moved to TLS (TLSLAB="--only roll")
+	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
+	@bin/arakoon-lab tls $(TLSLAB)
+
 .PHONY: outside
 outside: ## incidents that were reported of other databases: small disks, unplugged machines (root; OUTSIDE=-test.run=NAME)
 	@$(GO) test -c -tags outside -o bin/outside ./cmd/arakoon-lab/outside
@@ -281,7 +286,7 @@ status: ## runs targets and writes their last lines into docs/status.md (WHAT='d
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
 NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
-	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade heal members attack attack-planted outside bigstore catchup handover steady sites fuzz
+	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade heal members tls attack attack-planted outside bigstore catchup handover steady sites fuzz
 
 .PHONY: ci
 ci: ## what continuous integration runs

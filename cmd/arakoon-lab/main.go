@@ -36,6 +36,7 @@ var verbs = []verb{
 	{"heal", "disks lost under load, one after the other: each node votes again by itself", torture.Heal},
 	{"members", "machines added, removed and replaced under load: no update refused", torture.Members},
 	{"quickbench", "updates and reads per second, beside an echo of the same frames", quickbench.Run},
+	{"tls", "each mistake of TLS in words; certificates rolled and TLS switched on under load", torture.TLS},
 	{"torture", "nodes killed, stopped or replaced under load: nothing lost, nothing stale", torture.Run},
 	{"trial", "what a node promises for years of use: ten million keys, catching up, ...", trial.Run},
 }

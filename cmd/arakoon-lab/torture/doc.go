@@ -26,7 +26,7 @@
 // acked counts acknowledged updates; new_master is the time from the SIGKILL of a
 // master to the first acknowledged update that was sent after it.
 //
-// Two more verbs have the same clients and judges. "heal" takes files from one node after the
+// Three more verbs have the same clients and judges. "heal" takes files from one node after the
 // other (heal.go), and shows where that must give no vote (unhealed.go); vote is the time from
 // the start of the node until it is healthy:
 //
@@ -36,4 +36,11 @@
 // time in it without an acknowledged update, and an outcome may be unknown only at a killed node:
 //
 //	changes=11 refused=0 lost=0 gap_median_ms=T gap_max_ms=T stale=0 unknown=0 acked=N aims=met
+//
+// "tls" has three parts (tls.go). The matrix is package tlsmatrix. In roll, certificates are renewed and the
+// CA is replaced, one machine at a time (tlsroll.go); failed counts operations without an answer, and new
+// connections that fail at the first try. In move, a cluster in clear text is locked, with two restarts of
+// each node (tlsmove.go); an outcome may be unknown only at the node that is being restarted:
+//
+//	tls matrix=ok cells=N red=0 roll=ok failed=0 handshakes=N roll_acked=N move=ok refused=0 lost=0 stale=0 unknown=N move_acked=N
 package torture

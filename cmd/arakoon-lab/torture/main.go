@@ -83,18 +83,27 @@ func prepare(o *options, folder, binary string, layout cluster.Options) (*tortur
 	if err := lab.StartAll(c); err != nil {
 		return nil, err
 	}
+	t := newTorture(o, c)
+	cfg := c.ClientConfig()
+	cfg.StallTimeout, cfg.DialTimeout, cfg.Connections = stall, stall, 1
+	return t, t.connect(cfg)
+}
+
+func newTorture(o *options, c *cluster.Cluster) *torture {
 	t := &torture{cluster: c, binary: o.Binary, lease: o.lease, rng: rand.New(rand.NewPCG(o.seed, 0)), start: time.Now(),
 		planned: o.kill + o.killAll + o.stop}
 	t.print = func(format string, args ...any) {
 		fmt.Printf("%7.2fs  %s\n", time.Since(t.start).Seconds(), fmt.Sprintf(format, args...))
 	}
-	cfg := c.ClientConfig()
-	cfg.StallTimeout, cfg.DialTimeout, cfg.Connections = stall, stall, 1
-	if t.admin, err = client.New(cfg); err != nil {
-		return nil, err
-	}
-	t.load = &workload{counters: newCounters(o.clients), cfg: cfg, seed: o.seed, timeout: opTimeout}
-	return t, nil
+	t.load = &workload{counters: newCounters(o.clients), seed: o.seed, timeout: opTimeout}
+	return t
+}
+
+// connect says how clients reach the cluster, from the next start of the load on.
+func (t *torture) connect(cfg client.Config) (err error) {
+	t.load.cfg = cfg
+	t.admin, err = client.New(cfg)
+	return err
 }
 
 // begin waits for a master, and starts the load.

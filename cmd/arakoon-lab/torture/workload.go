@@ -16,25 +16,27 @@ import (
 
 // Times of the workload.
 const (
-	opTimeout = time.Second            // then an update's outcome is unknown: it must not block its client while a node is stopped
-	patience  = 10 * time.Second       // the same where nodes are only replaced: nobody may have to give up
-	stall     = 300 * time.Millisecond // of silence, then a client looks for the master again
-	pace      = 8 * time.Millisecond   // between two operations of a client, on average
+	opTimeout     = time.Second            // then an update's outcome is unknown: it must not block its client while a node is stopped
+	patience      = 10 * time.Second       // the same where nodes are only replaced: nobody may have to give up
+	stall         = 300 * time.Millisecond // of silence, then a client looks for the master again
+	pace          = 8 * time.Millisecond   // between two operations of a client, on average
+	reconnectPace = 40 * time.Millisecond  // more for one that connects anew each time
 )
 
 // workload is the clients that write and read all the time.
 type workload struct {
-	counters *counters
-	current  atomic.Pointer[history] // of the running round
-	quiet    atomic.Bool             // the clients pause
-	acks     ackClock
-	cfg      client.Config
-	seed     uint64
-	timeout  time.Duration         // of an operation
-	refused  atomic.Int64          // operations that nobody took within that time
-	unknown  atomic.Int64          // updates that may or may not have been carried out
-	killed   sync.Map              // names of the nodes that were switched off
-	failure  atomic.Pointer[error] // the first that no such node explains
+	counters     *counters
+	current      atomic.Pointer[history] // of the running round
+	quiet        atomic.Bool             // the clients pause
+	acks         ackClock
+	cfg          client.Config
+	reconnecting int // so many of the clients begin anew for each operation
+	seed         uint64
+	timeout      time.Duration         // of an operation
+	refused      atomic.Int64          // operations that nobody took within that time
+	unknown      atomic.Int64          // updates that may or may not have been carried out
+	killed       sync.Map              // names of the nodes that were switched off
+	failure      atomic.Pointer[error] // the first that no such node explains
 
 	stop context.CancelFunc
 	wg   sync.WaitGroup
@@ -88,16 +90,8 @@ func (w *workload) start() error {
 			stop()
 			return err
 		}
-		w.wg.Go(func() {
-			defer func() { _ = c.Close() }()
-			u := user{w: w, id: i, c: c, rng: rand.New(rand.NewPCG(w.seed, uint64(i)))}
-			for ctx.Err() == nil {
-				if !w.quiet.Load() {
-					u.step()
-				}
-				time.Sleep(pace/2 + time.Duration(u.rng.Int64N(int64(pace))))
-			}
-		})
+		u := &user{w: w, id: i, c: c, rng: rand.New(rand.NewPCG(w.seed, uint64(i)))}
+		w.wg.Go(func() { u.run(ctx) })
 	}
 	return nil
 }
@@ -115,6 +109,22 @@ type user struct {
 	c   *client.Client
 	rng *rand.Rand
 	n   int // values written so far: every value is unique
+}
+
+// run does operations until ctx ends.
+func (u *user) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		if !u.w.quiet.Load() {
+			u.step()
+		}
+		if u.id < u.w.reconnecting {
+			_ = u.c.Close()              // idle
+			u.c, _ = client.New(u.w.cfg) // start has checked cfg
+			time.Sleep(reconnectPace)
+		}
+		time.Sleep(pace/2 + time.Duration(u.rng.Int64N(int64(pace))))
+	}
+	_ = u.c.Close() // idle
 }
 
 // step does one operation.
@@ -223,11 +233,11 @@ func (u *user) share(ctx context.Context, h *history) {
 		acked = u.sequence(ctx, h, a, b, call)
 	case k < 90:
 		v, err := u.c.Get(ctx, a)
-		h.query(u.id, call, command.Get{Key: a}, command.Answer{Value: v}, err)
+		h.query(u.id, call, command.Get{Key: a}, command.Answer{Value: v}, u.w.note(err))
 	default:
 		keys := []string{a, b}
 		options, err := u.c.MultiGetOption(ctx, keys)
-		h.query(u.id, call, command.MultiGetOption{Keys: keys}, command.Answer{Options: options}, err)
+		h.query(u.id, call, command.MultiGetOption{Keys: keys}, command.Answer{Options: options}, u.w.note(err))
 	}
 	if acked {
 		u.acked(sent)

@@ -57,6 +57,7 @@ type Cluster struct {
 
 	mu       sync.Mutex
 	binaries map[string]string   // of nodes that run another one than the rest
+	configs  map[string]string   // of nodes that read another file than the cluster's
 	procs    map[string]*process // the running ones, and those that ended and weren't asked to
 }
 
@@ -81,7 +82,7 @@ func Open(opts Options) (*Cluster, error) {
 			return nil, err
 		}
 	}
-	c := &Cluster{opts: opts, binaries: map[string]string{}, procs: map[string]*process{}}
+	c := &Cluster{opts: opts, binaries: map[string]string{}, configs: map[string]string{}, procs: map[string]*process{}}
 	if err := c.load(path); err != nil {
 		return nil, err
 	}

@@ -49,6 +49,13 @@ func (c *Cluster) Use(name, binary string) {
 	c.binaries[name] = binary
 }
 
+// UseConfig lets a node read a file of its own from its next start on, as on a machine of its own.
+func (c *Cluster) UseConfig(name, path string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.configs[name] = path
+}
+
 // Start starts a node's process. It does not wait until it serves.
 func (c *Cluster) Start(name string) error {
 	c.mu.Lock()
@@ -64,7 +71,7 @@ func (c *Cluster) Start(name string) error {
 		return err
 	}
 	defer func() { _ = out.Close() }() // the child has its own descriptor
-	cmd := exec.Command(cmp.Or(c.binaries[name], c.opts.Binary), "server", "--config", c.Config().File, "--node", name)
+	cmd := exec.Command(cmp.Or(c.binaries[name], c.opts.Binary), "server", "--config", cmp.Or(c.configs[name], c.Config().File), "--node", name)
 	cmd.Env = append(os.Environ(), c.opts.Env...)
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = childAttributes()
