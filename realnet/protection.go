@@ -75,7 +75,7 @@ func (p *protection) wrap(ls *listeners) {
 	t, turns := &p.cfg.TLS, tlsport.NewTurns()
 	wrap := func(sockets []net.Listener, c tlsport.Config) {
 		c.Node, c.Files, c.Turns, c.Limits, c.Log = p.cfg.Name, p.files, turns, p.cfg.Limits, p.cfg.Log
-		c.ClearText = c.ClearText || t.Optional
+		c.Optional = t.Optional && !c.ClearText
 		p.ports[c.Name] = tlsport.New(c)
 		for i, l := range sockets {
 			sockets[i] = p.ports[c.Name].Listen(l)
@@ -174,7 +174,7 @@ func (p *protection) describe(open bool) client.Protection {
 }
 
 // clearLately is for how long a connection in clear text is told of after it was made.
-const clearLately = 10 * time.Second
+const clearLately = 3 * time.Second
 
 // appendClearText adds a sentence if a port is still used in clear text.
 func appendClearText(list []string, port string, st tlsport.Stats) []string {

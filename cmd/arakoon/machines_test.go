@@ -24,6 +24,7 @@ type machines struct {
 	dir        string
 	here, page *strings.Replacer // from the page's terms, and back
 	servers    map[string]*exec.Cmd
+	exports    map[string]string // what each machine's shell begins with
 }
 
 // commandTimeout ends a command that would wait for ever.
@@ -32,7 +33,8 @@ const commandTimeout = time.Minute
 func newMachines(t *testing.T) *machines {
 	ports, err := cluster.FreePorts(3)
 	require.NoError(t, err)
-	here := []string{"192.168.1.", fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), rand.IntN(250)), "/etc/arakoon.ini", "./arakoon.ini", "/var/lib/arakoon", "./data"}
+	here := []string{"192.168.1.", fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), rand.IntN(250)), "/etc/arakoon.ini", "./arakoon.ini", "/var/lib/arakoon", "./data",
+		"/etc/arakoon-tls", "./arakoon-tls"}
 	for i, port := range ports {
 		for _, format := range []string{":%d", "_port = %d"} {
 			here = append(here, fmt.Sprintf(format, 4000+10*i), fmt.Sprintf(format, port))
@@ -42,7 +44,7 @@ func newMachines(t *testing.T) *machines {
 	for i := range here {
 		page[i^1] = here[i]
 	}
-	m := &machines{t: t, dir: t.TempDir(), here: strings.NewReplacer(here...), page: strings.NewReplacer(page...), servers: map[string]*exec.Cmd{}}
+	m := &machines{t: t, dir: t.TempDir(), here: strings.NewReplacer(here...), page: strings.NewReplacer(page...), servers: map[string]*exec.Cmd{}, exports: map[string]string{}}
 	t.Cleanup(func() {
 		for name := range m.servers {
 			m.powerOff(name)
@@ -94,9 +96,22 @@ func (m *machines) found(file string, nodes ...int) string {
 	return m.ok(machineOf(nodes[0]), "until arakoon status | grep ^cluster_incarnation; do sleep 1; done")
 }
 
+// remoteShell stands in for ssh and scp. All machines have the same paths, so one of this machine's
+// directory becomes one of the other's.
+const remoteShell = `ssh() { mkdir -p "../$1" && (cd "../$1" && shift && "$@"); }
+scp() {
+	for to; do :; done
+	machine=${to%:*}
+	mkdir -p "../$machine"
+	for from; do
+		[ "$from" = "$to" ] || cp "$from" "../$machine/${to#*:}"
+	done
+	case $to in *.ini) sed -i "s,$PWD/,${PWD%/*}/$machine/," "../$machine/${to#*:}" ;; esac
+}
+`
+
 func (m *machines) command(ctx context.Context, machine, line string) *exec.Cmd {
-	const scp = `scp() { mkdir -p "../${2%:*}" && cp "$1" "../${2%:*}/${2#*:}"; }; `
-	cmd := exec.CommandContext(ctx, "sh", "-ec", scp+strings.ReplaceAll(m.here.Replace(line), "sleep 1", "sleep 0.1"))
+	cmd := exec.CommandContext(ctx, "sh", "-ec", remoteShell+strings.ReplaceAll(m.here.Replace(m.exports[machine]+line), "sleep 1", "sleep 0.1"))
 	cmd.Dir, cmd.WaitDelay = filepath.Join(m.dir, machine), time.Second
 	cmd.Env = append(os.Environ(), "ARAKOON_CONFIG=./arakoon.ini", "GORACE=atexit_sleep_ms=0")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
@@ -111,7 +126,7 @@ func (m *machines) run(machine, line string) (string, int) {
 	defer cancel()
 	cmd := m.command(ctx, machine, line)
 	out, _ := cmd.CombinedOutput() // the code tells
-	return m.page.Replace(string(out)), cmd.ProcessState.ExitCode()
+	return m.page.Replace(strings.ReplaceAll(string(out), cmd.Dir, ".")), cmd.ProcessState.ExitCode()
 }
 
 func (m *machines) ok(machine, line string) string {
@@ -135,6 +150,15 @@ func (m *machines) start(machine, line string) {
 	cmd.Stderr = m.t.Output()
 	require.NoError(m.t, cmd.Start())
 	m.servers[machine] = cmd
+}
+
+// restart stops a machine's node as a service manager does, and starts it again.
+func (m *machines) restart(machine string) {
+	cmd := m.servers[machine]
+	delete(m.servers, machine)
+	require.NoError(m.t, cmd.Process.Signal(syscall.SIGTERM))
+	require.NoError(m.t, cmd.Wait())
+	m.start(machine, "arakoon server --node arakoon_"+strings.TrimPrefix(machine, "m1"))
 }
 
 func (m *machines) powerOff(machine string) {

@@ -15,11 +15,15 @@ type typed struct{ machine, line, output string }
 
 var prompt = regexp.MustCompile(`^(m\d+)\$ (.*)`)
 
-// transcript reads the code blocks below a heading of the operations page.
+// transcript reads the code blocks below a heading of the pages for operators.
 func transcript(t *testing.T, heading string) (all []typed) {
-	page, err := os.ReadFile("../../docs/operations.md")
-	require.NoError(t, err)
-	_, text, _ := strings.Cut(string(page), "\n### "+heading+"\n")
+	var pages []byte
+	for _, name := range []string{"operations.md", "security.md"} {
+		page, err := os.ReadFile("../../docs/" + name)
+		require.NoError(t, err)
+		pages = append(pages, page...)
+	}
+	_, text, _ := strings.Cut(string(pages), "\n### "+heading+"\n")
 	text, _, _ = strings.Cut(text, "\n#")
 	for _, block := range regexp.MustCompile(`(?m)^    (.*)`).FindAllStringSubmatch(text, -1) {
 		if command := prompt.FindStringSubmatch(block[1]); command != nil {
@@ -34,9 +38,9 @@ func transcript(t *testing.T, heading string) (all []typed) {
 	return all
 }
 
-// steady leaves out of an output what differs from run to run: instances, disks, progress, blanks.
+// steady leaves out of an output what differs from run to run: instances, disks, dates, progress, blanks.
 func steady(output string) string {
-	output = regexp.MustCompile(`(?m)instance \d+|\b[0-9a-f]{8}\b|^waiting: .*\n| +$`).ReplaceAllString(output, "")
+	output = regexp.MustCompile(`(?m)instance \d+|until [-\d]{10}|\b[0-9a-f]{8}\b|^waiting: .*\n| +$`).ReplaceAllString(output, "")
 	return regexp.MustCompile(` +`).ReplaceAllString(output, " ")
 }
 
@@ -45,6 +49,10 @@ func (m *machines) replay(heading string) {
 		switch line, background := strings.CutSuffix(c.line, " &"); {
 		case strings.Contains(line, "poweroff"):
 			m.powerOff(c.machine)
+		case line == "systemctl restart arakoon":
+			m.restart(c.machine)
+		case strings.HasPrefix(line, "export "):
+			m.exports[c.machine] += "unset ARAKOON_CONFIG; " + line + "; "
 		case background:
 			m.start(c.machine, line)
 		default:

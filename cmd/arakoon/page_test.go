@@ -18,6 +18,7 @@ values that aren't UTF-8 stand there as ` + "`key_base64`, `value_base64`" + `.
 
 Which cluster: ` + "`--config FILE`" + ` (or ` + "`ARAKOON_CONFIG`" + `), or ` + "`--cluster ID --endpoints NODE=HOST:PORT,...`" + `
 (or ` + "`ARAKOON_CLUSTER`, `ARAKOON_ENDPOINTS`" + `), or ` + "`cfg/arakoon.ini`" + `, where Arakoon looks.
+The user is that of the certificate that the file names, or ` + "`--tls-cert`" + `; see [security.md](security.md).
 
 ## Exit codes
 
@@ -26,10 +27,11 @@ Which cluster: ` + "`--config FILE`" + ` (or ` + "`ARAKOON_CONFIG`" + `), or ` +
 | 0 | done |
 | 1 | another failure |
 | 2 | wrong usage, or a configuration that can't be read; in Arakoon's own forms: any failure of a client action |
-| 3 | the key is absent |
+| 3 | the key is absent; or the user, or the role to revoke |
 | 4 | an assertion failed, a value was not the expected one; nothing was changed |
 | 5 | no master, or nobody answers; nothing was changed |
 | 6 | the outcome of the update is unknown: read before you repeat it. Of a change of members: it is still under way |
+| 7 | denied: a role or an identity is missing, or TLS is set up wrongly; nothing was changed |
 | 8 | a limit is exceeded; nothing was changed |
 | 9 | an integrity problem was found: damage in a store or a log |
 | 43, 44, 46, 47 | server: directory of the log, home, directory of compressed segments, directory of a witness's tree: missing or not writable |

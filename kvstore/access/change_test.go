@@ -74,6 +74,7 @@ func TestApply_AUserSetsItsOwnToken(t *testing.T) {
 	}
 }
 
+// Limit: users and their roles
 func TestApply_TheSizeIsBounded(t *testing.T) {
 	p := withAlice(t)
 	for i := 0; p.Size() < MaxBytes; i++ {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/service"
 	"github.com/openvstorage/arakoon-go/realnet/tlsport"
 )
 
@@ -66,7 +67,7 @@ func tokenOf(r *http.Request) (token string, sent bool) {
 // mayLook says why the caller may not see the pages; nil if it may.
 func (s *Server) mayLook(r *http.Request) error {
 	rules := &s.cfg.Rules
-	if !rules.PagesNeedIdentity && (!rules.Encrypted || s.backend.Policy().Open()) {
+	if !rules.PagesNeedIdentity && (!rules.Encrypted || !s.backend.PolicyPending() && s.backend.Policy().Open()) {
 		return nil
 	}
 	_, err := s.identify(r)
@@ -100,6 +101,10 @@ type orderHandler func(w http.ResponseWriter, r *http.Request, o guard.Order)
 // is a line of the audit.
 func (s *Server) privileged(verb string, do orderHandler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
+		if s.backend.PolicyPending() {
+			http.Error(w, service.MsgReplaying, http.StatusServiceUnavailable)
+			return
+		}
 		user, err := s.mayOrder(r)
 		if err == nil {
 			err = s.checkSite(r)

@@ -20,6 +20,8 @@ type Backend interface {
 	Vitals() Vitals
 	// Policy returns the users and roles that the node has applied last.
 	Policy() *access.Policy
+	// PolicyPending reports whether those are too old to judge an order by.
+	PolicyPending() bool
 	// Protection describes the node's TLS, and how far it is open.
 	Protection() client.Protection
 	// Leased reports whether the node is master and holds a lease at this moment.

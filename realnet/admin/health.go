@@ -201,10 +201,12 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	all, ok := s.Ready(level == "local", q["exclude"])
-	if s.mayLook(r) != nil {
-		all = nil // a probe gets the verdict, and no reasons
-	}
 	var b strings.Builder
+	if err := s.mayLook(r); err != nil {
+		if all = nil; q.Has("verbose") { // a probe gets the verdict, and no reasons
+			fmt.Fprintf(&b, "the checks are not shown: %v\n", err)
+		}
+	}
 	for _, v := range all {
 		switch {
 		case v.Failing != "":

@@ -40,6 +40,8 @@ func (follower) Vitals() Vitals {
 
 func (follower) Policy() *access.Policy { return nil }
 
+func (follower) PolicyPending() bool { return false }
+
 func (follower) Protection() client.Protection { return client.Protection{} }
 
 func (follower) LocalView() (*kvstore.View, core.Instance) { return nil, 0 }

@@ -13,9 +13,9 @@ import (
 // orders to this node.
 
 // signUpdate returns the update in the session's name. Before all nodes speak the version that has users,
-// there are none, and no name is needed.
+// there are none, and no name is needed; a change of users is refused then anyway.
 func (s *session) signUpdate(u command.Update) command.Update {
-	if s.user == command.Anonymous || s.service.backend.Version() < command.UsersVersion {
+	if s.user == command.Anonymous || max(s.service.backend.Version(), command.NeedsVersion(u)) < command.UsersVersion {
 		return u
 	}
 	return command.UpdateAs{User: s.user, Update: u}
@@ -69,7 +69,7 @@ var orderNeeds = map[wire.Op]command.Role{
 func (s *session) serveOrder(r *wire.Request, do func(*wire.Request) bool) bool {
 	s.failure = nil
 	var alive bool
-	if err := s.service.backend.Policy().Require(s.user, command.Grant{Role: orderNeeds[r.Op]}); err != nil {
+	if err := s.mayOrder(r.Op); err != nil {
 		alive = s.failWith(err)
 	} else if alive = do(r); !alive && s.failure == nil {
 		s.failure = errBrokenOff
@@ -77,6 +77,17 @@ func (s *session) serveOrder(r *wire.Request, do func(*wire.Request) bool) bool 
 	s.audit(r.Op.String(), "", s.failure)
 	return alive
 }
+
+// mayOrder says why the session's user may not give an order now; nil if it may.
+func (s *session) mayOrder(op wire.Op) error {
+	if s.service.backend.PolicyPending() {
+		return &command.Error{Code: command.CodeMaxConnections, Message: MsgReplaying}
+	}
+	return s.service.backend.Policy().Require(s.user, command.Grant{Role: orderNeeds[op]})
+}
+
+// MsgReplaying is the text of the refusal of an order while Backend.PolicyPending.
+const MsgReplaying = "this node has just started, and doesn't know the users yet: nothing was done, try again later"
 
 var errBrokenOff = errors.New("the connection ended first")
 

@@ -26,6 +26,8 @@ type Backend interface {
 	Version() byte
 	// Policy returns the users and roles that the node has applied last.
 	Policy() *access.Policy
+	// PolicyPending reports whether those are too old to judge an order by.
+	PolicyPending() bool
 
 	Maintainer
 }

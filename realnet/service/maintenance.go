@@ -161,6 +161,10 @@ func (s *session) backup() bool {
 		return s.failWith(orderError(err))
 	}
 	defer func() { _ = from.Close() }() // it was only read
+	// A node that catches up may have learnt of the users since the order came, and of the keys that they protect.
+	if err := s.mayOrder(wire.OpGetDB); err != nil {
+		return s.failWith(err)
+	}
 	s.replies = wire.AppendBackupSize(s.replies, size)
 	if !s.flushReplies() {
 		return false

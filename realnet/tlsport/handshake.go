@@ -20,6 +20,9 @@ func (p *Port) letIn(s *socket) *Conn {
 		return nil
 	case certs.BeginsTLS(first):
 		return p.shakeHands(s)
+	case p.cfg.Optional:
+		p.warnings.Warn("a connection in clear text is let in, since tls_optional is on", "remote", s.RemoteAddr().String())
+		return p.clearText(s)
 	case p.cfg.ClearText:
 		return p.clearText(s)
 	}

@@ -21,6 +21,7 @@ type Config struct {
 	Protocol  certs.Protocol
 	Mutual    bool   // a valid certificate is required; else a caller without one is a stranger, and let in
 	ClearText bool   // connections without TLS are let in too
+	Optional  bool   // the same, but only for a while: the log tells of them
 	Refusal   []byte // the answer to those if they aren't, in the port's own protocol
 	Turns     Turns  // shared by all ports of a node
 	Limits    guard.Limits

@@ -1,0 +1,30 @@
+package guard
+
+import (
+	"log/slog"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Limit: lines of the audit
+func TestAudit_AFloodHidesNoOtherOrder(t *testing.T) {
+	var log strings.Builder
+	a, now := NewAudit(slog.New(slog.NewTextHandler(&log, nil))), time.Now()
+	a.now = func() time.Time { return now }
+	record := func(user string, outcome Outcome) {
+		a.Record(Order{Verb: "backup", User: user, Remote: &net.TCPAddr{}, Outcome: outcome})
+	}
+	for range auditLines + 7 {
+		record("eve", Denied)
+	}
+	record("eve", Done)
+	record("alice", Denied)
+	require.Equal(t, auditLines+2, strings.Count(log.String(), "\n"))
+	now = now.Add(time.Minute)
+	record("eve", Denied)
+	require.Contains(t, log.String(), "user=eve from=:0 outcome=denied left_out_before=7\n")
+}
