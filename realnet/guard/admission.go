@@ -13,7 +13,8 @@ import (
 // Admission shares the connection slots of one port. While slots are free, every connection gets one.
 // When none is, a new connection evicts another: the one that has been idle longest, from the origin
 // with the most connections. A busy connection goes last, and never for a new one of the same origin.
-// So a flood of connections can't lock out clients, peers or operators.
+// So a flood of connections can't lock out clients, peers or operators. Origins that Slot.Trust has named
+// go after all others, unless they hold a large part of the slots.
 type Admission struct {
 	capacity int
 	warnings *Warnings
@@ -21,6 +22,7 @@ type Admission struct {
 	mu        sync.Mutex
 	open      map[*Slot]struct{}
 	origins   map[netip.Prefix]*origin
+	trusted   map[netip.Prefix]bool
 	displaced uint64    // connections that lost their slot, since the start
 	refused   uint64    // newcomers that got none, since the start
 	refusedAt time.Time // the last of them
@@ -30,6 +32,7 @@ type Admission struct {
 type origin struct {
 	address netip.Prefix
 	slots   int
+	trusted bool
 }
 
 // Slot is one connection's entry in an Admission.
@@ -51,9 +54,17 @@ const busy = math.MaxInt64
 // slots. A client with four connections must not lose them to a thousand strangers with one each.
 const fewSlotsDivisor = 64
 
+// Bounds of trust: an origin is spared while it has up to capacity/trustedSlotsDivisor slots, and so many
+// origins are remembered.
+const (
+	trustedSlotsDivisor = 4
+	maxTrusted          = 4096
+)
+
 // NewAdmission returns an Admission with so many slots. The port's name appears in its warnings.
 func NewAdmission(port string, slots int, log *slog.Logger) *Admission {
-	return &Admission{capacity: slots, warnings: NewWarnings(log.With("port", port)), open: map[*Slot]struct{}{}, origins: map[netip.Prefix]*origin{}}
+	return &Admission{capacity: slots, warnings: NewWarnings(log.With("port", port)), open: map[*Slot]struct{}{},
+		origins: map[netip.Prefix]*origin{}, trusted: map[netip.Prefix]bool{}}
 }
 
 // originOf maps an address to its origin: an IPv4 address, or the first 64 bits of an IPv6 address,
@@ -108,7 +119,7 @@ func (a *Admission) add(p *Slot, from netip.Prefix) (loser *Slot) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if p.origin = a.origins[from]; p.origin == nil {
-		p.origin = &origin{address: from}
+		p.origin = &origin{address: from, trusted: a.trusted[from]}
 		a.origins[from] = p.origin
 	}
 	p.origin.slots++
@@ -134,11 +145,40 @@ func (a *Admission) add(p *Slot, from netip.Prefix) (loser *Slot) {
 
 // evictsBefore reports whether p has to go before q. The caller holds mu.
 func (a *Admission) evictsBefore(p, q *Slot) bool {
+	if a.spares(p.origin) != a.spares(q.origin) {
+		return a.spares(q.origin)
+	}
 	few := max(a.capacity/fewSlotsDivisor, 1)
 	if m, n := max(p.origin.slots, few), max(q.origin.slots, few); m != n {
 		return m > n
 	}
 	return p.idleSince.Load() < q.idleSince.Load()
+}
+
+// spares reports whether an origin's connections go after those of others. The caller holds mu.
+func (a *Admission) spares(o *origin) bool {
+	return o.trusted && o.slots <= a.capacity/trustedSlotsDivisor
+}
+
+// Trust notes that the connection has proved an identity, which speaks for the next ones from its origin.
+func (p *Slot) Trust() {
+	a := p.admission
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for other := range a.trusted { // any will do
+		if len(a.trusted) < maxTrusted || p.origin.trusted {
+			break
+		}
+		delete(a.trusted, other)
+	}
+	a.trusted[p.origin.address], p.origin.trusted = true, true
+}
+
+// Spared reports whether the connection's origin is trusted, and holds no large part of the slots.
+func (p *Slot) Spared() bool {
+	p.admission.mu.Lock()
+	defer p.admission.mu.Unlock()
+	return p.admission.spares(p.origin)
 }
 
 // remove takes p out. The caller holds mu.

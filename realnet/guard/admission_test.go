@@ -82,3 +82,30 @@ func TestAdmission_LeavingTwiceCountsOnce(t *testing.T) {
 	second.Release()
 	require.Empty(t, v.a.origins)
 }
+
+func TestAdmission_SparesATrustedOriginThatHoldsFewSlots(t *testing.T) {
+	v := &visitors{t: t, a: NewAdmission("test", 8, slog.New(slog.DiscardHandler))}
+	earlier, _ := v.enter("earlier", "10.0.0.1", 0)
+	earlier.Trust()
+	earlier.Release()
+	v.enter("first", "10.0.0.1", 1)
+	second, _ := v.enter("second", "10.0.0.1", 2)
+	for i := range 20 {
+		v.enter("stranger", net.IPv4(10, 0, 1, byte(i)).String(), int64(10+i))
+	}
+	require.Equal(t, []string{"stranger"}, slices.Compact(v.left), "though it holds most, and has been idle longest")
+	require.True(t, second.Spared())
+	v.left = nil
+	v.enter("third", "10.0.0.1", 100)
+	require.Equal(t, []string{"first"}, v.left, "beyond a quarter of the slots it is like any other")
+}
+
+func TestAdmission_RemembersABoundedNumberOfOrigins(t *testing.T) {
+	v := &visitors{t: t, a: NewAdmission("test", 8, slog.New(slog.DiscardHandler))}
+	for i := range maxTrusted + 10 {
+		p, _ := v.enter("", net.IPv4(10, 0, byte(i>>8), byte(i)).String(), 0)
+		p.Trust()
+		p.Release()
+	}
+	require.Len(t, v.a.trusted, maxTrusted)
+}

@@ -59,16 +59,17 @@ type socket struct {
 	hurried atomic.Bool // writes don't wait
 
 	// Of the handshake's goroutine.
-	turns   Turns
-	shaking bool
-	hasTurn bool
+	queues   *queues
+	queue    Turns // through which it has its turn; nil: it has none
+	shaking  bool
+	answered bool // the node has written
 
 	settleOnce sync.Once
 	settled    chan struct{} // closed when the socket is handed over or aborted
 }
 
-func newSocket(nc net.Conn, turns Turns) *socket {
-	return &socket{Conn: nc, turns: turns, settled: make(chan struct{})}
+func newSocket(nc net.Conn, q *queues) *socket {
+	return &socket{Conn: nc, queues: q, settled: make(chan struct{})}
 }
 
 // peek waits for the first byte, and leaves it to be read.
@@ -109,31 +110,12 @@ func (s *socket) Write(b []byte) (int, error) {
 		return s.Conn.Write(b)
 	}
 	s.endTurn()
+	s.answered = true
 	n, err := s.Conn.Write(b)
 	if err == nil && !s.waitTurn() { // the caller's answer may have been read already
 		return n, net.ErrClosed
 	}
 	return n, err
-}
-
-// waitTurn returns false if the socket is aborted first. The wait is not the caller's fault, so its slot
-// is busy.
-func (s *socket) waitTurn() bool {
-	s.slot.SetBusy()
-	select {
-	case s.turns <- struct{}{}:
-		s.hasTurn = true
-	case <-s.settled:
-	}
-	return s.hasTurn
-}
-
-func (s *socket) endTurn() {
-	s.slot.SetIdle()
-	if s.hasTurn {
-		s.hasTurn = false
-		<-s.turns
-	}
 }
 
 // CloseWrite closes the sending side.

@@ -5,7 +5,8 @@
 //	                                       +--clear text--> a sentence and the end, or Accept if allowed
 //
 // What strangers can take is bounded: the slots for handshakes, which a newcomer gets from the address
-// that holds most; the time to finish one; and the processors that compute them.
+// that holds most; the time to finish one; and the processors that compute them. Addresses that have
+// shown a valid certificate before keep their slots, and wait in a queue of their own.
 //
-// Reading order: port, handshake, conn.
+// Reading order: port, handshake, conn, turns.
 package tlsport

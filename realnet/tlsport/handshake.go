@@ -50,7 +50,7 @@ func (p *Port) shakeHands(s *socket) *Conn {
 	s.endTurn()
 	s.shaking = false
 	if err != nil {
-		p.refuse(s, p.explain(err, bundle))
+		p.refuse(s, p.explain(s, err, bundle))
 		return nil
 	}
 	if conn.Unverified != nil {
@@ -70,11 +70,11 @@ func (p *Port) serverConfig(b *certs.Bundle) *tls.Config {
 
 // explain says why a handshake has failed. An alert doesn't tell what is wrong with this node's
 // certificate, but the node may know.
-func (p *Port) explain(err error, b *certs.Bundle) error {
+func (p *Port) explain(s *socket, err error, b *certs.Bundle) error {
 	err = certs.Explain(err)
 	if e, ok := errors.AsType[*certs.Error](err); ok && e.Mistake == certs.OwnRefused {
 		e.Detail = "it may trust another CA, or expect another node here"
-		if own, ok := errors.AsType[*certs.Error](p.ownProblem(b)); ok {
+		if own, ok := errors.AsType[*certs.Error](p.ownProblem(s, b)); ok {
 			e.Detail = own.Mistake.String() + ": " + own.Detail
 		}
 	}
@@ -82,9 +82,11 @@ func (p *Port) explain(err error, b *certs.Bundle) error {
 }
 
 // ownProblem checks this node's certificate in a turn, since strangers can ask for that at any rate.
-func (p *Port) ownProblem(b *certs.Bundle) error {
-	p.cfg.Turns <- struct{}{}
-	defer func() { <-p.cfg.Turns }()
+func (p *Port) ownProblem(s *socket, b *certs.Bundle) error {
+	if !s.waitTurn() {
+		return nil
+	}
+	defer s.endTurn()
 	return b.Check(p.cfg.Node)
 }
 

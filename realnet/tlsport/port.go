@@ -4,7 +4,6 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,16 +27,11 @@ type Config struct {
 	Log       *slog.Logger
 }
 
-// Turns bounds how many handshakes compute at a time.
-type Turns chan struct{}
-
-// NewTurns gives handshakes a quarter of the processors, and at least one.
-func NewTurns() Turns { return make(Turns, max(runtime.GOMAXPROCS(0)/4, 1)) }
-
 // Port is the TLS of one port, which may listen on several addresses.
 type Port struct {
 	cfg      Config
 	slots    *guard.Admission // of connections whose handshake is under way
+	queues   *queues
 	warnings *guard.Warnings
 
 	failed    atomic.Uint64
@@ -48,7 +42,7 @@ type Port struct {
 // New returns a Port; Listen makes it serve.
 func New(cfg Config) *Port {
 	return &Port{cfg: cfg, slots: guard.NewAdmission(cfg.Name+", TLS handshakes", cfg.Limits.Handshakes, cfg.Log),
-		warnings: guard.NewWarnings(cfg.Log.With("port", cfg.Name))}
+		queues: newQueues(cfg.Turns), warnings: guard.NewWarnings(cfg.Log.With("port", cfg.Name))}
 }
 
 // Stats describes a port.
@@ -102,7 +96,7 @@ func (l *listener) acceptLoop() {
 			time.Sleep(acceptPause)
 			continue
 		}
-		s := newSocket(nc, l.port.cfg.Turns)
+		s := newSocket(nc, l.port.queues)
 		if !l.port.slots.Acquire(&s.slot, nc.RemoteAddr(), s.abort) {
 			s.abort()
 			continue
@@ -119,6 +113,9 @@ func (l *listener) serve(s *socket) {
 	if conn == nil {
 		s.abort()
 		return
+	}
+	if conn.Identity.Verified {
+		s.slot.Trust()
 	}
 	s.slot.SetBusy()
 	select {
