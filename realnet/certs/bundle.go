@@ -1,11 +1,13 @@
 package certs
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -52,7 +54,7 @@ func parsePEM(text []byte) (all []*x509.Certificate, err error) {
 // verify checks a chain, whose first certificate is the holder's, and returns it up to the CA.
 func (b *Bundle) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage) ([]*x509.Certificate, error) {
 	opts := x509.VerifyOptions{Roots: b.Pool, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}}
-	for _, c := range chain[1:] {
+	for _, c := range b.intermediates(chain[1:]) {
 		opts.Intermediates.AddCert(c)
 	}
 	verified, err := chain[0].Verify(opts)
@@ -60,6 +62,24 @@ func (b *Bundle) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage) ([]*x
 		return nil, Explain(err)
 	}
 	return verified[0], nil
+}
+
+// maxIntermediates is how many certificates of a chain count behind the holder's.
+const maxIntermediates = 8
+
+// intermediates returns those of the offered certificates that descend from a trusted CA. It goes down from
+// the CAs, so it uses no key of a stranger's. crypto/x509 goes up: with a few certificates that sign each
+// other, a stranger could have it check 100 signatures of the most expensive kind.
+func (b *Bundle) intermediates(offered []*x509.Certificate) []*x509.Certificate {
+	signers := slices.Clone(b.Authorities)
+	for i := 0; i < len(signers); i++ {
+		for _, c := range offered[:min(len(offered), maxIntermediates)] {
+			if bytes.Equal(c.RawIssuer, signers[i].RawSubject) && !slices.ContainsFunc(signers, c.Equal) && c.CheckSignatureFrom(signers[i]) == nil {
+				signers = append(signers, c)
+			}
+		}
+	}
+	return signers[len(b.Authorities):]
 }
 
 // Identify says whose certificate the connecting side has shown. An empty chain is a stranger's; one

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"time"
 )
 
 // ClientConfig returns the configuration of connections to nodes. Each handshake uses the files as they
@@ -54,20 +55,65 @@ func (d Dialer) Dial(ctx context.Context, node, address string) (net.Conn, error
 	if c.ServerName == "" {
 		c.ServerName = node
 	}
-	conn := tls.Client(socket, c)
+	conn := newClientConn(socket, c)
 	if err = conn.HandshakeContext(ctx); err == nil {
-		return clientConn{conn}, nil
+		return conn, nil
 	}
 	_ = socket.Close() // the handshake's error says it all
 	if d.Optional && ctx.Err() == nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 		return d.Connect(ctx, "tcp", address)
 	}
-	return nil, Explain(err)
+	return nil, Explain(conn.refine(err))
 }
 
 // clientConn is a connection that Dial has made.
-type clientConn struct{ *tls.Conn }
+type clientConn struct {
+	*tls.Conn
+	refusal Mistake // what it means if the node refuses this side's certificate: its alert is always the same
+}
+
+// newClientConn changes c, to see which certificate is shown and which CAs the node asks for.
+func newClientConn(socket net.Conn, c *tls.Config) *clientConn {
+	conn := &clientConn{tls.Client(socket, c), OwnRefused}
+	if get := c.GetClientCertificate; get != nil {
+		c.GetClientCertificate = func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			own, err := get(r)
+			if err == nil && own.Leaf != nil {
+				conn.refusal = likelyRefusal(own, r)
+			}
+			return own, err
+		}
+	}
+	return conn
+}
+
+func likelyRefusal(own *tls.Certificate, r *tls.CertificateRequestInfo) Mistake {
+	switch now := time.Now(); {
+	case now.Before(own.Leaf.NotBefore) || now.After(own.Leaf.NotAfter):
+		return OwnExpired
+	case r.SupportsCertificate(own) != nil:
+		return OwnUnknownCA
+	}
+	return OwnRefused
+}
+
+// refine replaces the node's refusal by the reason for it, and leaves other errors alone.
+func (c *clientConn) refine(err error) error {
+	if e := explainAlert(err); e != nil && e.Mistake == OwnRefused {
+		return &Error{Mistake: c.refusal}
+	}
+	return err
+}
+
+// Read implements net.Conn.
+func (c *clientConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if err != nil {
+		err = c.refine(err)
+	}
+	return n, err
+}
 
 // Close closes the socket. That of tls.Conn first sends an alert, which waits for seconds if the other
 // side doesn't read; all our protocols notice by themselves when they are cut short.
-func (c clientConn) Close() error { return c.NetConn().Close() }
+func (c *clientConn) Close() error { return c.NetConn().Close() }

@@ -1,6 +1,7 @@
 package tlsport
 
 import (
+	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -63,6 +64,7 @@ type socket struct {
 	queue    Turns // through which it has its turn; nil: it has none
 	shaking  bool
 	answered bool // the node has written
+	received int  // bytes
 
 	settleOnce sync.Once
 	settled    chan struct{} // closed when the socket is handed over or aborted
@@ -82,6 +84,12 @@ func (s *socket) peek() (byte, error) {
 	return first[0], nil
 }
 
+// maxHandshakeBytes is after how many bytes a handshake is read no further. crypto/tls alone would keep and
+// parse 256 KiB of certificates for each.
+const maxHandshakeBytes = 32 << 10
+
+var errLongHandshake = errors.New("the handshake has more than 32 KiB")
+
 // Read implements net.Conn.
 func (s *socket) Read(b []byte) (int, error) {
 	if len(s.peeked) > 0 {
@@ -93,7 +101,11 @@ func (s *socket) Read(b []byte) (int, error) {
 		return s.Conn.Read(b)
 	}
 	s.endTurn()
-	n, err := s.Conn.Read(b)
+	if s.received > maxHandshakeBytes {
+		return 0, errLongHandshake
+	}
+	n, err := s.Conn.Read(b[:min(len(b), maxHandshakeBytes)])
+	s.received += n
 	if err == nil && !s.waitTurn() {
 		return 0, net.ErrClosed
 	}

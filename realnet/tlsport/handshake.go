@@ -40,13 +40,10 @@ func (p *Port) clearText(s *socket) *Conn {
 // shakeHands runs the handshake with the certificates of this moment.
 func (p *Port) shakeHands(s *socket) *Conn {
 	bundle, _ := p.cfg.Files.Last() // not Current: a file that hangs must not hold up a connection
-	encrypted := tls.Server(s, p.serverConfig(bundle))
-	conn := &Conn{Conn: encrypted, socket: s, Encrypted: true}
-	s.shaking = true
+	conn := &Conn{socket: s, Encrypted: true}
+	encrypted := tls.Server(s, p.serverConfig(bundle, conn))
+	conn.Conn, s.shaking = encrypted, true
 	err := encrypted.Handshake()
-	if err == nil {
-		conn.Identity, conn.Unverified = bundle.Identify(encrypted.ConnectionState().PeerCertificates)
-	}
 	s.endTurn()
 	s.shaking = false
 	if err != nil {
@@ -59,11 +56,19 @@ func (p *Port) shakeHands(s *socket) *Conn {
 	return conn
 }
 
-func (p *Port) serverConfig(b *certs.Bundle) *tls.Config {
+// serverConfig leaves the caller's certificate to Bundle.Identify, whose work is bounded. The identity that
+// conn gets is proved only if the handshake succeeds.
+func (p *Port) serverConfig(b *certs.Bundle, conn *Conn) *tls.Config {
 	c := p.cfg.Protocol.Config()
 	c.Certificates, c.ClientCAs, c.ClientAuth = []tls.Certificate{*b.Certificate}, b.Pool, tls.RequestClientCert
 	if p.cfg.Mutual {
-		c.ClientAuth = tls.RequireAndVerifyClientCert
+		c.ClientAuth = tls.RequireAnyClientCert
+	}
+	c.VerifyConnection = func(s tls.ConnectionState) error {
+		if conn.Identity, conn.Unverified = b.Identify(s.PeerCertificates); p.cfg.Mutual {
+			return conn.Unverified
+		}
+		return nil
 	}
 	return c
 }
