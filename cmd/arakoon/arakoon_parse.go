@@ -6,6 +6,7 @@ import (
 	"io"
 	"strconv"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/configfile"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
@@ -30,7 +31,7 @@ type arakoonInvocation struct {
 // parseArakoon processes Arakoon's own arguments from left to right: the last
 // action counts, the arguments of an option follow it directly.
 func parseArakoon(args []string) (*arakoonInvocation, error) {
-	call := &arakoonInvocation{config: defaultConfig, maxResults: 100}
+	call := &arakoonInvocation{config: configfile.Arakoons, maxResults: 100}
 	for len(args) > 0 {
 		name := args[0]
 		args = args[1:]

@@ -9,14 +9,15 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/configfile"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
 
-// defaultConfig is where Arakoon looks for its configuration.
-const defaultConfig = "cfg/arakoon.ini"
+// configPath is the file that was named, or else the first that is found; "" if there is none.
+func (a *app) configPath() string { return cmp.Or(a.flags.config, configfile.ForClient()) }
 
 // clientConfig returns the cluster, and how to connect to it.
 func (a *app) clientConfig() (*ini.Config, error) {
@@ -48,7 +49,7 @@ func overrideTLS(cfg *ini.Config, files certs.Paths) error {
 	return nil
 }
 
-// findCluster lets flags count before the environment, and both before the file where Arakoon looks.
+// findCluster lets flags count before the environment, and both before the files in the usual places.
 func (a *app) findCluster() (*ini.Config, error) {
 	endpoints := a.flags.endpoints
 	if e := os.Getenv(envEndpoints); len(endpoints) == 0 && a.flags.config == "" && e != "" {
@@ -57,12 +58,9 @@ func (a *app) findCluster() (*ini.Config, error) {
 	if len(endpoints) > 0 {
 		return fromEndpoints(a.flags.cluster, endpoints)
 	}
-	path := a.flags.config
+	path := a.configPath()
 	if path == "" {
-		if _, err := os.Stat(defaultConfig); err != nil {
-			return nil, &usageError{"which cluster? Give --config FILE, or --cluster ID with --endpoints NODE=HOST:PORT,..."}
-		}
-		path = defaultConfig
+		return nil, &usageError{"which cluster? Give --config FILE, or --cluster ID with --endpoints NODE=HOST:PORT,...; arakoon server starts one here"}
 	}
 	cfg, warnings, err := ini.LoadClient(path)
 	a.warn(warnings)

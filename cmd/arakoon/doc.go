@@ -21,7 +21,8 @@
 // The files, in reading order:
 //
 //	all verbs        main.go, root.go, app.go, connect.go, exit.go, input.go, output.go, version.go
-//	running a node   server.go, refuse.go, fileadvice.go, logging.go, spool.go, crash.go
+//	the file         configverbs.go
+//	running a node   server.go, single.go, refuse.go, fileadvice.go, logging.go, spool.go, crash.go
 //	keys and values  dataverbs.go, listverbs.go, sequenceverb.go, quoted.go
 //	dumps            dump.go, loadverb.go, target.go
 //	the cluster      clusterverbs.go, order.go, masterverbs.go, localityverbs.go, memberverbs.go

@@ -70,7 +70,7 @@ func (a *app) logDirs(args []string, node string) (dir, archive string, err erro
 	if len(args) == 1 && node == "" {
 		return args[0], "", nil
 	}
-	if len(args) == 1 || node == "" || a.flags.config == "" {
+	if len(args) == 1 || node == "" || a.configPath() == "" {
 		return "", "", &usageError{"which log? Give its directory, or --config FILE and --node NAME"}
 	}
 	n, err := a.configuredNode(node)
@@ -82,7 +82,7 @@ func (a *app) logDirs(args []string, node string) (dir, archive string, err erro
 
 // configuredNode is a node of the server's configuration.
 func (a *app) configuredNode(name string) (*ini.Node, error) {
-	cfg, _, err := ini.Load(a.flags.config)
+	cfg, _, err := ini.Load(a.configPath())
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -24,6 +25,7 @@ type machines struct {
 	dir        string
 	here, page *strings.Replacer // from the page's terms, and back
 	servers    map[string]*exec.Cmd
+	services   map[string]string // what a machine's service runs; absent: its node of /etc/arakoon.ini
 	exports    map[string]string // what each machine's shell begins with
 }
 
@@ -44,7 +46,7 @@ func newMachines(t *testing.T) *machines {
 	for i := range here {
 		page[i^1] = here[i]
 	}
-	m := &machines{t: t, dir: t.TempDir(), here: strings.NewReplacer(here...), page: strings.NewReplacer(page...), servers: map[string]*exec.Cmd{}, exports: map[string]string{}}
+	m := &machines{t: t, dir: t.TempDir(), here: strings.NewReplacer(here...), page: strings.NewReplacer(page...), servers: map[string]*exec.Cmd{}, exports: map[string]string{}, services: map[string]string{}}
 	t.Cleanup(func() {
 		for name := range m.servers {
 			m.powerOff(name)
@@ -98,7 +100,8 @@ func (m *machines) found(file string, nodes ...int) string {
 
 // remoteShell stands in for ssh and scp. All machines have the same paths, so one of this machine's
 // directory becomes one of the other's.
-const remoteShell = `ssh() { mkdir -p "../$1" && (cd "../$1" && shift && "$@"); }
+const remoteShell = `chown() { :; }
+ssh() { mkdir -p "../$1" && (cd "../$1" && shift && "$@"); }
 scp() {
 	for to; do :; done
 	machine=${to%:*}
@@ -158,7 +161,14 @@ func (m *machines) restart(machine string) {
 	delete(m.servers, machine)
 	require.NoError(m.t, cmd.Process.Signal(syscall.SIGTERM))
 	require.NoError(m.t, cmd.Wait())
-	m.start(machine, "arakoon server --node arakoon_"+strings.TrimPrefix(machine, "m1"))
+	m.startService(machine)
+}
+
+// startService returns when the node answers, as a service manager does that is notified.
+func (m *machines) startService(machine string) {
+	node := "arakoon_" + strings.TrimPrefix(machine, "m1")
+	m.start(machine, cmp.Or(m.services[machine], "arakoon server --node "+node))
+	m.ok(machine, "until arakoon ping "+node+"; do sleep 1; done")
 }
 
 func (m *machines) powerOff(machine string) {

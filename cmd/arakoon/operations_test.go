@@ -18,7 +18,7 @@ var prompt = regexp.MustCompile(`^(m\d+)\$ (.*)`)
 // transcript reads the code blocks below a heading of the pages for operators.
 func transcript(t *testing.T, heading string) (all []typed) {
 	var pages []byte
-	for _, name := range []string{"operations.md", "security.md"} {
+	for _, name := range []string{"operations.md", "security.md", "install.md"} {
 		page, err := os.ReadFile("../../docs/" + name)
 		require.NoError(t, err)
 		pages = append(pages, page...)
@@ -49,6 +49,8 @@ func (m *machines) replay(heading string) {
 		switch line, background := strings.CutSuffix(c.line, " &"); {
 		case strings.Contains(line, "poweroff"):
 			m.powerOff(c.machine)
+		case line == "systemctl start arakoon":
+			m.startService(c.machine)
 		case line == "systemctl restart arakoon":
 			m.restart(c.machine)
 		case strings.HasPrefix(line, "export "):

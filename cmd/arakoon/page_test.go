@@ -17,7 +17,8 @@ cause and the next step. ` + "`--output json`" + ` prints one object with ` + "`
 values that aren't UTF-8 stand there as ` + "`key_base64`, `value_base64`" + `.
 
 Which cluster: ` + "`--config FILE`" + ` (or ` + "`ARAKOON_CONFIG`" + `), or ` + "`--cluster ID --endpoints NODE=HOST:PORT,...`" + `
-(or ` + "`ARAKOON_CLUSTER`, `ARAKOON_ENDPOINTS`" + `), or ` + "`cfg/arakoon.ini`" + `, where Arakoon looks.
+(or ` + "`ARAKOON_CLUSTER`, `ARAKOON_ENDPOINTS`" + `), or ` + "`cfg/arakoon.ini`" + `, where Arakoon looks, ` + "`/etc/arakoon.ini`" + `,
+or the file of a single node that ` + "`arakoon server`" + ` has started here.
 The user is that of the certificate that the file names, or ` + "`--tls-cert`" + `; see [security.md](security.md).
 
 ## Exit codes

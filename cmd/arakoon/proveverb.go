@@ -37,10 +37,10 @@ the exit code is then 9. Nothing is changed. In a cluster without datacentres DA
   arakoon cluster prove "" --config cluster.ini --dump rest.tsv`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if a.flags.config == "" {
+			if a.configPath() == "" {
 				return &usageError{"which cluster? Give --config FILE: its sections name the directories"}
 			}
-			cfg, _, err := ini.Load(a.flags.config)
+			cfg, _, err := ini.Load(a.configPath())
 			if err != nil {
 				return err
 			}

@@ -7,9 +7,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/configfile"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -45,6 +47,24 @@ func (r *refusal) Unwrap() error { return r.err }
 func refusef(code int, format string, args ...any) error {
 	return &refusal{code, fmt.Errorf(format, args...)}
 }
+
+// nodeToRun returns the named node, or for "" the one of this machine, unless it can't start here.
+func nodeToRun(cfg *ini.Config, name string) (n *ini.Node, err error) {
+	if name == "" {
+		if n, err = configfile.OwnNode(cfg); err != nil {
+			return nil, &refusal{refuseConfigured, err}
+		}
+	} else if n = cfg.Node(name); n == nil {
+		return nil, refusef(refuseConfigured, "problem: %s is not known in config %s, which has %s", name, cfg.File, strings.Join(cfg.Names(), ", "))
+	}
+	if err := cfg.CheckCertificate(n); err != nil {
+		return nil, problem(err)
+	}
+	return n, checkDirs(n)
+}
+
+// problem marks an error of the configuration as Arakoon does; its exit code stays.
+func problem(err error) error { return fmt.Errorf("problem: %w", err) }
 
 // checkDirs refuses directories that are missing or can't be written.
 func checkDirs(n *ini.Node) error {

@@ -7,7 +7,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"syscall"
 	"time"
 
@@ -22,28 +21,36 @@ import (
 
 func (a *app) serverVerb() *cobra.Command {
 	var o nodeOptions
+	var dir, listen string
 	c := &cobra.Command{
-		Use:   "server --config FILE --node NAME",
+		Use:   "server [--config FILE] [--node NAME]",
 		Short: "run a node",
 		Long: `Run a node in the foreground until SIGTERM or ctrl-C. Log lines go to the sinks of
 the configuration (NODE.log in log_dir), and to the terminal if there is one; those
 that nobody takes are lost. SIGUSR1 and SIGHUP read the log level again and open the
 log files anew; SIGQUIT logs what every goroutine does. A node that refuses to start
 says why and ends with one of Arakoon's exit codes: 43 and 44 for directories, 49 and
-50 for the log, 66 for the configuration.`,
-		Example: `  arakoon server --config /etc/arakoon.ini --node arakoon_0
+50 for the log, 66 for the configuration.
+
+Without --config the file is /etc/arakoon.ini, and without --node the node is the one
+with this machine's name or address. If there is no such file, it runs a single node on
+loopback, with TLS, that keeps all in a directory of its own: --dir, $STATE_DIRECTORY, or
+~/.local/state/arakoon.`,
+		Example: `  arakoon server
+  arakoon server --config /etc/arakoon.ini --node arakoon_0
   arakoon server --config /etc/arakoon.ini --node arakoon_0 --bootstrap-without arakoon_2`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			o.config = a.flags.config
-			if o.config == "" || o.name == "" {
-				return &usageError{"server needs --config FILE and --node NAME"}
+			if err := o.findFile(a.flags.config, dir, listen); err != nil {
+				return err
 			}
 			o.terminal = isTerminal(a.stderr)
 			return a.runNode(&o)
 		},
 	}
 	c.Flags().StringVar(&o.name, "node", "", "which node of the configuration this is")
+	c.Flags().StringVar(&dir, "dir", "", "directory of a single node, in place of a configuration")
+	c.Flags().StringVar(&listen, "listen", "127.0.0.1", "HOST[:PORT] for clients of a single node, at its first start; later its file says")
 	c.Flags().StringSliceVar(&o.without, "bootstrap-without", nil,
 		"at the first boot of the cluster: go on without these voters, whose disks are lost")
 	return c
@@ -52,7 +59,8 @@ says why and ends with one of Arakoon's exit codes: 43 and 44 for directories, 4
 // nodeOptions say which node to run, and how.
 type nodeOptions struct {
 	config   string
-	name     string
+	name     string // "": the node of this machine
+	single   bool   // the file is that of a state directory
 	without  []string
 	terminal bool // log lines go to standard error too
 }
@@ -75,16 +83,11 @@ func (a *app) runNode(o *nodeOptions) error {
 	if err != nil {
 		return problem(err)
 	}
-	n := cfg.Node(o.name)
-	if n == nil {
-		return refusef(refuseConfigured, "problem: %s is not known in config %s, which has %s", o.name, cfg.File, strings.Join(cfg.Names(), ", "))
-	}
-	if err := cfg.CheckCertificate(n); err != nil {
-		return problem(err)
-	}
-	if err := checkDirs(n); err != nil {
+	n, err := nodeToRun(cfg, o.name)
+	if err != nil {
 		return err
 	}
+	o.name = n.Name
 	log, err := a.openNodeLog(n, o)
 	if err != nil {
 		return err
@@ -115,6 +118,9 @@ func (a *app) runNode(o *nodeOptions) error {
 		log.fatal("node does not start", "reason", err)
 		return err
 	}
+	if o.single && len(cfg.Nodes) == 1 {
+		a.introduce(cfg, n)
+	}
 	a.repeatEarlySignal(signals)
 	return a.serve(server, log, o, signals)
 }
@@ -138,10 +144,6 @@ func (a *app) openNodeLog(n *ini.Node, o *nodeOptions) (*nodeLog, error) {
 	}
 	return log, nil
 }
-
-// problem marks an error of the configuration as Arakoon does; its exit code
-// stays.
-func problem(err error) error { return fmt.Errorf("problem: %w", err) }
 
 // serverConfig is what the node is started with. Paths of the file count from
 // the working directory.

@@ -68,7 +68,7 @@ func (a *app) openStore(args []string, node string) (storeFile, error) {
 		if dir == "" {
 			dir = "."
 		}
-	case len(args) == 1 || node == "" || a.flags.config == "":
+	case len(args) == 1 || node == "" || a.configPath() == "":
 		return storeFile{}, &usageError{"which store? Give its file, or --config FILE and --node NAME"}
 	default:
 		n, err := a.configuredNode(node)

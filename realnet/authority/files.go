@@ -43,7 +43,7 @@ func readKey(path string) (crypto.Signer, error) {
 
 // ReplaceFile gives a file new content, so that a reader sees all of the old or all of the new. A file
 // that exists keeps its mode, and its owner as far as this process may see to that: a node that runs as
-// another user must be able to read on. A new file gets mode.
+// another user must be able to read on. A new file gets mode, and the directory's owner.
 func ReplaceFile(path string, content []byte, mode os.FileMode) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
@@ -52,10 +52,15 @@ func ReplaceFile(path string, content []byte, mode os.FileMode) error {
 	if err != nil {
 		return err
 	}
-	if old, err := os.Stat(path); err == nil {
-		mode = old.Mode().Perm()
-		if owner, ok := old.Sys().(*syscall.Stat_t); ok {
-			_ = f.Chown(int(owner.Uid), int(owner.Gid))
+	like, err := os.Stat(path)
+	if err == nil {
+		mode = like.Mode().Perm()
+	} else {
+		like, err = os.Stat(filepath.Dir(path))
+	}
+	if err == nil {
+		if owner, ok := like.Sys().(*syscall.Stat_t); ok {
+			_ = f.Chown(int(owner.Uid), int(owner.Gid)) // only root may
 		}
 	}
 	_, err = f.Write(content)

@@ -11,6 +11,7 @@
 //	server.go, roles.go  reading and checking the options
 //	tls.go, dial.go      the options of TLS; how a client with this file connects
 //	lint.go, nearest.go  warnings, with "did you mean"
+//	edit.go              changing a file, and leaving the rest of it as it is
 //	errors.go            Error and Warning
 //
 // options.go is the table of all options: type, default, meaning, and whether it

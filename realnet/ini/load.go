@@ -16,6 +16,10 @@ func Load(location string) (*Config, []Warning, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	return loadServer(f)
+}
+
+func loadServer(f *File) (*Config, []Warning, error) {
 	l := loader{file: f}
 	cfg, err := l.serverConfig()
 	return cfg, l.sortedWarnings(), err

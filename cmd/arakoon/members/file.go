@@ -7,13 +7,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/configfile"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
-
-// usualHome stands in the section of a member whose home nobody has told.
-const usualHome = "/var/lib/arakoon"
 
 // File writes a configuration file for servers and clients: the members as the cluster knows
 // them, and all else as in the file of cfg, if it has one.
@@ -79,7 +77,7 @@ func member(s *section, m *client.Member) *section {
 	s.set("learner", when(!listed(m), "true"))
 	if _, ok := s.Lookup("home"); !ok {
 		s.comment = "# The cluster doesn't know the directories of " + m.Name + ": check home before that node gets this file.\n"
-		s.set("home", usualHome)
+		s.set("home", configfile.UsualHome)
 	}
 	if _, ok := s.Lookup("log_level"); !ok {
 		s.set("log_level", "info")

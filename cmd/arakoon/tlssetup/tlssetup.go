@@ -1,7 +1,5 @@
 // Package tlssetup gives a cluster's configuration file its certificates: it has package authority make
 // them, and writes the options that name them into the file. It serves "arakoon tls" and "arakoon dev".
-//
-// Reading order: tlssetup.go, edit.go.
 package tlssetup
 
 import (
@@ -38,11 +36,11 @@ func EndAfter(days int) time.Time {
 // Init makes a CA, a certificate for each node of cfg and one for FirstUser, and changes cfg's file so that
 // all ports speak TLS and clients need a certificate. The file must have no options of TLS yet.
 func Init(cfg *ini.Config, o Options) (*authority.Authority, error) {
-	text, err := openText(cfg.File)
+	text, err := ini.OpenText(cfg.File)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkUnlocked(text.parsed, cfg); err != nil {
+	if err := checkUnlocked(text.File, cfg); err != nil {
 		return nil, err
 	}
 	ca, err := create(cfg.File, o)
@@ -52,13 +50,13 @@ func Init(cfg *ini.Config, o Options) (*authority.Authority, error) {
 	if err := ca.Issue(authority.Subject{Name: FirstUser}); err != nil {
 		return nil, err
 	}
-	text.appendTo("global", globalLines(ca, o)...)
+	setGlobal(text, ca, o)
 	for i := range cfg.Nodes {
 		if err := issueNode(ca, &cfg.Nodes[i], text); err != nil {
 			return nil, err
 		}
 	}
-	return ca, text.save()
+	return ca, save(text)
 }
 
 // written are the options that Init writes into [global], or that would undo them.
@@ -96,32 +94,39 @@ func create(file string, o Options) (*authority.Authority, error) {
 	return authority.Create(dir, o.End)
 }
 
-func globalLines(ca *authority.Authority, o Options) []string {
-	lines := []string{"tls_ca_cert = " + ca.CAPath(), "tls_service = true", "tls_service_validate_peer = true",
-		"tls_cert = " + ca.CertPath(FirstUser), "tls_key = " + ca.KeyPath(FirstUser)}
+func setGlobal(text *ini.Text, ca *authority.Authority, o Options) {
+	text.Set("global", "tls_ca_cert", ca.CAPath())
+	text.Set("global", "tls_service", "true")
+	text.Set("global", "tls_service_validate_peer", "true")
+	text.Set("global", "tls_cert", ca.CertPath(FirstUser))
+	text.Set("global", "tls_key", ca.KeyPath(FirstUser))
 	if o.PlainAdmin {
-		lines = append(lines, "tls_admin = false")
+		text.Set("global", "tls_admin", "false")
 	}
 	if o.Running {
-		lines = append(lines, "tls_optional = true")
+		text.Set("global", "tls_optional", "true")
 	}
-	return lines
+}
+
+func save(text *ini.Text) error {
+	return authority.ReplaceFile(text.Name, []byte(text.String()), 0o644)
 }
 
 // IssueNode makes the certificate of a node of cfg. If the node's section names none, it is changed to
 // name this one.
 func IssueNode(ca *authority.Authority, cfg *ini.Config, n *ini.Node) error {
-	text, err := openText(cfg.File)
+	text, err := ini.OpenText(cfg.File)
 	if err != nil {
 		return err
 	}
 	if err := issueNode(ca, n, text); err != nil || n.TLSCert != "" {
 		return err
 	}
-	return text.save()
+	return save(text)
 }
 
-func issueNode(ca *authority.Authority, n *ini.Node, text *fileText) error {
-	text.appendTo(n.Name, "tls_cert = "+ca.CertPath(n.Name), "tls_key = "+ca.KeyPath(n.Name))
+func issueNode(ca *authority.Authority, n *ini.Node, text *ini.Text) error {
+	text.Set(n.Name, "tls_cert", ca.CertPath(n.Name))
+	text.Set(n.Name, "tls_key", ca.KeyPath(n.Name))
 	return ca.Issue(authority.Subject{Name: n.Name, Node: true, Hosts: append(slices.Clone(n.IPs), n.AdminIP)})
 }
