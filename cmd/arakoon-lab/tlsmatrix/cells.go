@@ -87,6 +87,11 @@ var (
 	callerIsUser = []cell{
 		{caller: noCertificate, callerSays: "the other side wants a certificate*tls issue", nodeSays: "refused*the other side shows no certificate"},
 	}
+	// A user's name is wrong once the cluster has users, and it is none of them. A denied read isn't logged.
+	callerIsUnknown = map[string][]cell{
+		clientPort: {{caller: wrongName, callerSays: "other*is no user"}},
+		adminPort:  {{caller: wrongName, served: true}}, // health needs no role
+	}
 	callerIsNode = []cell{
 		{caller: noCertificate, callerSays: "[arakoon_1] has no tls_cert*tls issue arakoon_1"}, // so it doesn't start
 		{caller: wrongName, callerSays: ownRefused + "*not that of node arakoon_1", nodeSays: "refused a peer*" + hasBadName + `*"other", not of "arakoon_1"`},
@@ -105,7 +110,7 @@ func allCells() (all []cell) {
 	for _, port := range []string{clientPort, adminPort} {
 		add(port, none, withoutTLS)
 		add(port, server, withTLS, callerMayBeAnybody)
-		add(port, mutual, withTLS, callerIsChecked, callerIsUser)
+		add(port, mutual, withTLS, callerIsChecked, callerIsUser, callerIsUnknown[port])
 	}
 	add(messagingPort, none, withoutTLS)
 	add(messagingPort, mutual, withTLS, callerIsChecked, callerIsNode)

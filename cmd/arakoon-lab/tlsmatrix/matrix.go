@@ -88,9 +88,21 @@ func (s *setup) await(ctx context.Context, node string, words ...string) (string
 	return "", fmt.Errorf("%s doesn't say %q", node, words)
 }
 
+// ready waits until the called node serves. Where the caller's name is to matter, the cluster gets a user.
+func (s *setup) ready(ctx context.Context) error {
+	if _, err := s.await(ctx, called, "this node is master"); err != nil || s.caller != wrongName {
+		return err
+	}
+	own := s.c.Config().Node(called).TLSCert
+	if out, err := exec.CommandContext(ctx, s.binary, "user", "add", called, "--config", s.c.ConfigPath(), "--tls-cert", own).CombinedOutput(); err != nil {
+		return fmt.Errorf("arakoon user add: %w: %s", err, out)
+	}
+	return nil
+}
+
 // command calls the client port or the admin port, and returns what arakoon prints.
 func (s *setup) command(ctx context.Context) (string, error) {
-	if _, err := s.await(ctx, called, "this node is master"); err != nil {
+	if err := s.ready(ctx); err != nil {
 		return "", err
 	}
 	args, code := []string{"get", "absent"}, exitNotFound

@@ -75,7 +75,7 @@ func refusal(err error) (answer *command.Error, certain bool) {
 	if errors.Is(e.Err, client.ErrNotFound) || errors.Is(e.Err, client.ErrAssertionFailed) {
 		return &command.Error{Code: e.Code, Message: e.Message}, true
 	}
-	return nil, client.Retryable(err)
+	return nil, client.Retryable(err) || errors.Is(err, client.ErrTLS)
 }
 
 // taken returns what was recorded.
