@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -51,11 +52,7 @@ func (d Dialer) Dial(ctx context.Context, node, address string) (net.Conn, error
 	if err != nil || d.TLS == nil {
 		return socket, err
 	}
-	c := d.TLS.Clone()
-	if c.ServerName == "" {
-		c.ServerName = node
-	}
-	conn := newClientConn(socket, c)
+	conn := newClientConn(socket, expecting(d.TLS, node))
 	if err = conn.HandshakeContext(ctx); err == nil {
 		return conn, nil
 	}
@@ -64,6 +61,20 @@ func (d Dialer) Dial(ctx context.Context, node, address string) (net.Conn, error
 		return d.Connect(ctx, "tcp", address)
 	}
 	return nil, Explain(conn.refine(err))
+}
+
+// expecting returns the configuration for one node. The state of a connection has the server name as it was
+// sent, and one that looks like an address isn't sent: VerifyConnection would take that for any node.
+func expecting(shared *tls.Config, node string) *tls.Config {
+	c := shared.Clone()
+	c.ServerName = cmp.Or(c.ServerName, node)
+	if shared.VerifyConnection != nil {
+		c.VerifyConnection = func(s tls.ConnectionState) error {
+			s.ServerName = c.ServerName
+			return shared.VerifyConnection(s)
+		}
+	}
+	return c
 }
 
 // clientConn is a connection that Dial has made.
