@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
+	"syscall"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/certs"
@@ -104,12 +105,21 @@ const (
 // refuse logs why a connection ends, and lets the caller read the last answer: a close with unread input
 // would reset the connection.
 func (p *Port) refuse(s *socket, why error) {
+	if hungUp(why) {
+		return
+	}
 	p.failed.Add(1)
 	p.warn("refused a connection: ", s, why)
 	if s.CloseWrite() == nil {
 		_ = s.SetReadDeadline(time.Now().Add(lingerTime)) // an error shows at the read
 		_, _ = io.CopyN(io.Discard, s, lingerBytes)
 	}
+}
+
+// hungUp reports whether the caller has gone without a complaint. That is no news: a client that looks for the
+// master calls all nodes, and drops the others at the first answer.
+func hungUp(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 // warn logs each kind of mistake under a cause of its own, so that one doesn't hide another.
