@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/offline"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/tlog"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
 
@@ -95,7 +96,18 @@ func (a *app) configuredNode(name string) (*ini.Node, error) {
 
 func (a *app) dumpLog(d *offline.Disk) error {
 	w := bufio.NewWriter(a.stdout)
-	return errors.Join(tlog.Dump(w, d, "."), w.Flush())
+	return errors.Join(tlog.DumpWithUpdates(w, d, ".", describeUserChange), w.Flush())
+}
+
+// describeUserChange puts a change of users into words, with its caller and without a token's hash.
+// It returns "" for other updates: a dump of a log shows no keys.
+func describeUserChange(update []byte) string {
+	u, _ := command.Decode(update)
+	_, bare := command.Caller(u)
+	if _, ok := bare.(command.UserChange); !ok {
+		return ""
+	}
+	return command.Describe(u)
 }
 
 func (a *app) listLog(d *offline.Disk) error {

@@ -12,8 +12,11 @@ import (
 // Dump prints the log in dir for people, one line per batch and per record. It
 // classifies damage as an open would, works on damaged logs, takes no lock and
 // changes nothing. On a log in use it shows what has been written so far.
-func Dump(w io.Writer, d disk.Disk, dir string) error {
-	p := &printer{w: w}
+func Dump(w io.Writer, d disk.Disk, dir string) error { return DumpWithUpdates(w, d, dir, nil) }
+
+// DumpWithUpdates is Dump with one more line for each update for which describe gives a text.
+func DumpWithUpdates(w io.Writer, d disk.Disk, dir string, describe func(update []byte) string) error {
+	p := &printer{w: w, describe: describe}
 	newest := uint64(0)
 	switch id, damage, err := readID(d, dir); {
 	case errors.Is(err, disk.ErrNotExist):
@@ -45,8 +48,9 @@ func Dump(w io.Writer, d disk.Disk, dir string) error {
 
 // printer writes lines until the first error.
 type printer struct {
-	w   io.Writer
-	err error
+	w        io.Writer
+	describe func(update []byte) string // may be nil
+	err      error
 }
 
 func (p *printer) line(format string, args ...any) {
@@ -167,18 +171,32 @@ func (p *printer) onBatch(s *scanner, f region, bad []int, padding bool) error {
 	}
 	for i := range h.table {
 		state := ""
+		var value core.Value
 		if len(bad) > 0 && bad[0] == i {
 			state, bad = " DAMAGED", bad[1:]
-		} else if e := &h.table[i]; e.kind == core.RecordAccepted && e.length <= core.MaxSettingBytes {
-			value, err := s.body(f, i)
-			if err != nil {
+		} else if e := &h.table[i]; e.kind == core.RecordAccepted && (e.length <= core.MaxSettingBytes || p.describe != nil) {
+			var err error
+			if value, err = s.body(f, i); err != nil {
 				return err
 			}
 			state = describeValue(value)
 		}
 		p.line("    %v%s", &h.table[i], state)
+		p.updates(value)
 	}
 	return p.err
+}
+
+func (p *printer) updates(v core.Value) {
+	if p.describe == nil || !v.IsBatch() {
+		return
+	}
+	updates, _ := v.Updates() // a malformed batch has none
+	for _, update := range updates {
+		if text := p.describe(update); text != "" {
+			p.line("      %s", text)
+		}
+	}
 }
 
 // describeValue names the values that a change of members leaves in the log; "" for all others.

@@ -190,3 +190,13 @@ func TestDump_NamesMembersAndNoops(t *testing.T) {
 	require.NoError(t, Dump(&out, d, "log"))
 	require.Regexp(t, `i=1 .* members: .*n1.*\n.*i=2 .* no-op\n`, out.String())
 }
+
+func TestDump_DescribesUpdates(t *testing.T) {
+	d := simdisk.NewMem(0)
+	l, _ := mustOpen(t, d, options())
+	batch := core.EncodeBatch([][]byte{make([]byte, 2*core.MaxSettingBytes), []byte("told")})
+	appendSync(t, l, 1, promised(1, 0), accepted(1, 1, string(batch)))
+	var out strings.Builder
+	require.NoError(t, DumpWithUpdates(&out, d, "log", func(update []byte) string { return strings.Trim(string(update), "\x00") }))
+	require.Regexp(t, `i=1 .*\n +told\n`, out.String())
+}

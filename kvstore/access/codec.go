@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/openvstorage/arakoon-go/core/le" //tidy:allow imports because a byte reader knows no format
+	"github.com/openvstorage/arakoon-go/core/le"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
