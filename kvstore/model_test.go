@@ -68,7 +68,7 @@ func applyBoth(t rapid.TB, store *Store, twin *model.Model, batch []command.Upda
 		encoded[i] = command.Encode(u)
 	}
 	for i, got := range apply(store, encoded) {
-		if want := twin.Apply(batch[i]); !ResultOf(got).Equal(want) {
+		if want := twin.Apply(batch[i]); !model.ResultAgrees(batch[i], ResultOf(got), want) {
 			t.Fatalf("%#v: store %v, model %v", batch[i], got, want)
 		}
 	}

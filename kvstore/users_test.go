@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/kvstore/access"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/model"
 )
 
 var tokenHash = []byte(strings.Repeat("hash", 8))
@@ -122,6 +124,46 @@ func TestUsers_OnlyTheCodeOfADenialIsChained(t *testing.T) {
 	want.end()
 	applyAs(s, "alice", set("b", "1"))
 	require.Equal(t, want.value, s.Chain())
+}
+
+var (
+	anyUser  = rapid.SampledFrom([]string{"root", "root", "alice", "alice", "bob", command.Anonymous, "no\x00name"})
+	anyGrant = rapid.Custom(func(t *rapid.T) command.Grant {
+		return command.Grant{Role: rapid.SampledFrom([]command.Role{1, 1, 2, 2, 3, 3, 0, 4}).Draw(t, "role"), Prefix: anyKey.Draw(t, "prefix")}
+	})
+	anyUserChange = rapid.Custom(func(t *rapid.T) command.Update {
+		user, grant := anyUser.Draw(t, "user"), anyGrant.Draw(t, "grant")
+		hash := rapid.SampledFrom([][]byte{nil, tokenHash, make([]byte, len(tokenHash)), tokenHash[1:]}).Draw(t, "hash")
+		grants := command.GrantRole{User: user, Grant: grant}
+		return rapid.SampledFrom([]command.Update{grants, grants, grants, command.AddUser{Name: user}, command.RevokeRole(grants),
+			command.SetToken{User: user, Hash: hash}, command.RemoveUser{Name: user}}).Draw(t, "change")
+	})
+)
+
+func TestUsers_AgreeWithModel(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		store, twin := New(functions()), model.New(functions().Functions)
+		as := func(user string, u command.Update) {
+			applyBoth(t, store, twin, []command.Update{command.UpdateAs{User: user, Update: u}})
+		}
+		as(anyUser.Draw(t, "first caller"), anyUserChange.Draw(t, "first change"))
+		for _, name := range []string{"root", "alice", command.Anonymous} {
+			as("root", command.AddUser{Name: name})
+		}
+		for range 30 {
+			as("root", anyUserChange.Draw(t, "change"))
+			user := anyUser.Draw(t, "caller")
+			as(user, anyUserChange.Draw(t, "change"))
+			as(user, anyUpdate(2).Draw(t, "update"))
+			v := view(store)
+			for _, q := range append(rapid.SliceOfN(anyQuery, 4, 4).Draw(t, "queries"), command.ListUsers{}) {
+				q = command.QueryAs{User: user, Query: q}
+				if got, want := v.Query(q), twin.Query(q); !model.AnswerAgrees(got, want) {
+					t.Fatalf("%#v: store %v, model %v", q, got, want)
+				}
+			}
+		}
+	})
 }
 
 func TestGrows_SeesThroughTheCaller(t *testing.T) {

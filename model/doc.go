@@ -5,7 +5,8 @@
 //
 // A [Model] is a sorted list of keys and values; each command is spelt out as
 // plainly as possible. It shares package command with the store and nothing
-// else, so that a mistake in the store is not repeated here.
+// else, so that a mistake in the store is not repeated here. That holds for users
+// and roles too: the model has the rules of package access a second time.
 //
 // # Histories
 //
@@ -23,9 +24,10 @@
 // The search takes exponential time in the worst case, so a history is cut into
 // components that have no key in common (package command's Footprint), which are
 // judged one by one: most of them are one key. Commands that look at all keys
-// join everything. Where the instances of the operations are known ([Checker.Follow]),
+// join everything, and so do changes of users.
+// Where the instances of the operations are known ([Checker.Follow]),
 // [Checker.Judge] lets the search try their order first.
 //
-// Reading order: model.go, update.go, query.go; then history.go, partition.go,
-// linear.go; follow.go, along.go.
+// Reading order: model.go, update.go, query.go; with users: store.go, users.go,
+// allowed.go; then history.go, partition.go, linear.go; follow.go, along.go.
 package model

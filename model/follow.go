@@ -43,7 +43,7 @@ type follower struct {
 	at       map[core.Instance][]*operation // those that name an instance; never ranged over
 	unknown  map[string][]*operation        // updates that name none, by encoding; never ranged over
 	interest command.Footprint
-	state    state
+	store    store
 }
 
 func (c Checker) newFollower(history []Op, order Chosen) *follower {
@@ -127,7 +127,7 @@ func (f *follower) steps(i core.Instance) ([]step, error) {
 			continue
 		}
 		var r command.Result
-		f.state, r = apply(f.state, f.checker.Functions, u)
+		f.store, r = f.store.apply(f.checker.Functions, u)
 		steps = append(steps, step{encoded: string(encoded), result: r})
 	}
 	return steps, nil
@@ -137,13 +137,15 @@ func (f *follower) steps(i core.Instance) ([]step, error) {
 func (f *follower) judge(i core.Instance, steps []step) error {
 	for _, o := range f.at[i] {
 		if o.Query != nil {
-			if want := query(f.state, o.Query); !want.Equal(o.Answer) {
+			if want := f.store.query(o.Query); !AnswerAgrees(o.Answer, want) {
 				return fmt.Errorf("history: %v is not the state after instance %d, which gives %v", o, i, want)
 			}
 			o.step = afterAll
 			continue
 		}
-		k := slices.IndexFunc(steps, func(s step) bool { return !s.taken && s.encoded == o.encoded && s.result.Equal(o.Result) })
+		k := slices.IndexFunc(steps, func(s step) bool {
+			return !s.taken && s.encoded == o.encoded && ResultAgrees(o.Update, o.Result, s.result)
+		})
 		if k < 0 {
 			return fmt.Errorf("history: %v was not executed in instance %d with that result: %s", o, i, tell(steps, o.encoded))
 		}

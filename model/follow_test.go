@@ -90,7 +90,7 @@ func TestFollowLeavesOutWhatNobodyLooksAt(t *testing.T) {
 		_, err := f.steps(i)
 		require.NoError(t, err)
 	}
-	require.Equal(t, state{{"k", "1"}}, f.state)
+	require.Equal(t, state{{"k", "1"}}, f.store.content)
 	everything := append(history, at(1, ask(1, 0, 1, command.KeyCount{}, command.Answer{})))
 	require.NoError(t, Checker{}.Follow(everything, chosen(load, mixed)))
 }

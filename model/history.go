@@ -49,11 +49,22 @@ func (o Op) text() string {
 	if o.Query != nil {
 		asked, got = o.Query, o.Answer
 	}
-	name := strings.TrimPrefix(fmt.Sprintf("%T", asked), "command.")
 	if o.Unknown {
 		got = "?"
 	}
-	return fmt.Sprintf("%s%+q -> %v", name, asked, got)
+	return fmt.Sprintf("%s -> %v", Words(asked), got)
+}
+
+// Words prints an update or a query for people.
+func Words(asked any) string {
+	switch c := asked.(type) {
+	case command.UpdateAs:
+		return c.User + ": " + Words(c.Update)
+	case command.QueryAs:
+		return c.User + ": " + Words(c.Query)
+	default:
+		return strings.TrimPrefix(fmt.Sprintf("%T%+q", c, c), "command.")
+	}
 }
 
 func (o Op) end() string {

@@ -109,6 +109,8 @@ func written(u command.Update) (values []string, blind bool) {
 		return []string{string(u.Wanted.Bytes)}, u.Wanted.Some
 	case command.Replace:
 		return []string{string(u.Wanted.Bytes)}, u.Wanted.Some
+	case command.UpdateAs:
+		return written(u.Update)
 	case command.Sequence:
 		blind = true
 		for _, step := range u.Updates {
@@ -141,44 +143,46 @@ func operations(ops []Op) []porcupine.Operation {
 
 // node is a state with its hash, as porcupine holds it.
 type node struct {
-	state state
+	store store
 	hash  uint64
 }
 
-func newNode(s state) *node {
+func newNode(s store) *node {
 	h := fnv.New64a()
-	for _, p := range s {
-		io.WriteString(h, p.key)
-		h.Write([]byte{0})
-		io.WriteString(h, p.value)
-		h.Write([]byte{0})
+	for _, table := range s.tables() {
+		for _, p := range table {
+			io.WriteString(h, p.key)
+			h.Write([]byte{0})
+			io.WriteString(h, p.value)
+			h.Write([]byte{0})
+		}
 	}
 	return &node{s, h.Sum64()}
 }
 
 func (c Checker) porcupine() porcupine.Model {
 	return porcupine.Model{
-		Init: func() any { return newNode(nil) },
+		Init: func() any { return newNode(store{}) },
 		Step: func(s, input, _ any) (bool, any) { return c.step(s.(*node), input.(Op)) },
 		Equal: func(a, b any) bool {
-			return slices.Equal(a.(*node).state, b.(*node).state)
+			return a.(*node).store.equal(b.(*node).store)
 		},
 		Hash:              func(s any) uint64 { return s.(*node).hash },
 		DescribeOperation: func(input, _ any) string { return input.(Op).text() },
-		DescribeState:     func(s any) string { return describe(s.(*node).state) },
+		DescribeState:     func(s any) string { return describe(s.(*node).store.content) },
 	}
 }
 
 // step reports whether op may happen in s with the outcome it had.
 func (c Checker) step(s *node, op Op) (bool, any) {
 	if op.Query != nil {
-		return query(s.state, op.Query).Equal(op.Answer), s
+		return AnswerAgrees(op.Answer, s.store.query(op.Query)), s
 	}
-	next, result := apply(s.state, c.Functions, op.Update)
-	if !op.Unknown && !result.Equal(op.Result) {
+	next, result := s.store.apply(c.Functions, op.Update)
+	if !op.Unknown && !ResultAgrees(op.Update, op.Result, result) {
 		return false, s
 	}
-	if slices.Equal(next, s.state) {
+	if next.equal(s.store) {
 		return true, s
 	}
 	return true, newNode(next)

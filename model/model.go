@@ -9,25 +9,25 @@ import (
 
 // Model is the sequential store.
 type Model struct {
-	state     state
+	store     store
 	functions command.Functions
 }
 
 // New returns an empty model with these user functions.
 func New(functions command.Functions) *Model { return &Model{functions: functions} }
 
-// Apply executes an update.
+// Apply executes an update. Compare its result with ResultAgrees.
 func (m *Model) Apply(u command.Update) command.Result {
 	var r command.Result
-	m.state, r = apply(m.state, m.functions, u)
+	m.store, r = m.store.apply(m.functions, u)
 	return r
 }
 
 // Query answers a query.
-func (m *Model) Query(q command.Query) command.Answer { return query(m.state, q) }
+func (m *Model) Query(q command.Query) command.Answer { return m.store.query(q) }
 
 // Entries returns the whole content, ascending.
-func (m *Model) Entries() []command.Entry { return entries(m.state) }
+func (m *Model) Entries() []command.Entry { return entries(m.store.content) }
 
 // pair is a key with its value.
 type pair struct{ key, value string }

@@ -162,7 +162,7 @@ func TestModel_Queries(t *testing.T) {
 func TestModel_StatesAreNeverChanged(t *testing.T) {
 	m := New(nil)
 	m.Apply(seq(put("a", "1"), put("c", "3")))
-	before := m.state
+	before := m.store.content
 	copied := append(state{}, before...)
 	for _, u := range []command.Update{put("a", "2"), put("b", "2"), put("d", "4"), command.Delete{Key: "a"}, command.DeletePrefix{}} {
 		apply(before, nil, u)

@@ -14,8 +14,8 @@ func partition(ops []Op) [][]Op {
 	var keys []string
 	for i, op := range ops {
 		prints[i] = footprint(op)
-		if prints[i].All && op.Update != nil {
-			return [][]Op{ops} // it may write keys that nobody names
+		if (prints[i].All || prints[i].Users) && op.Update != nil {
+			return [][]Op{ops} // it may write keys that nobody names, or change what all may do
 		}
 		keys = append(keys, prints[i].Keys...)
 	}

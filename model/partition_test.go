@@ -70,7 +70,7 @@ func TestPartition(t *testing.T) {
 func randomHistory(t *rapid.T, broken bool) []Op {
 	key := rapid.SampledFrom([]string{"a", "b", "ba"})
 	m := New(nil)
-	old := m.state
+	old := m.store.content
 	var history []Op
 	for i := range rapid.IntRange(10, 40).Draw(t, "length") {
 		at := int64(10 * i)
@@ -96,7 +96,7 @@ func randomHistory(t *rapid.T, broken bool) []Op {
 			op.Result = m.Apply(op.Update)
 		}
 		if i%8 == 0 {
-			old = m.state
+			old = m.store.content
 		}
 		history = append(history, op)
 	}

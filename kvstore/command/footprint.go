@@ -8,6 +8,7 @@ type Footprint struct {
 	Keys   []string // ascending, no repetitions
 	Ranges []Interval
 	All    bool // any key at all
+	Users  bool // it lists or changes users, which decide about every command
 }
 
 // Interval is a range of keys.
@@ -57,8 +58,10 @@ func (f *Footprint) addUpdate(u Update) {
 		for _, step := range u.Updates {
 			f.addUpdate(step)
 		}
-	case UserFunction, UserChange: // a role may decide about any key
+	case UserFunction:
 		f.All = true
+	case UserChange:
+		f.Users = true
 	case UpdateAs:
 		f.addUpdate(u.Update)
 	case Nop:
@@ -91,8 +94,10 @@ func QueryKeys(q Query) Footprint {
 		f.addRange(q.Low, q.High)
 	case PrefixKeys:
 		f.addPrefix(q.Prefix)
-	case KeyCount, ListUsers:
+	case KeyCount:
 		f.All = true
+	case ListUsers:
+		f.Users = true
 	case QueryAs:
 		return QueryKeys(q.Query)
 	default:

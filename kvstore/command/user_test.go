@@ -30,7 +30,7 @@ func TestUserChanges_FormatIsFixed(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, u, decoded)
 			require.EqualValues(t, UsersVersion, NeedsVersion(u))
-			require.True(t, Keys(u).All)
+			require.True(t, Keys(u).Users)
 		}
 	}
 }

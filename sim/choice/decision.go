@@ -93,6 +93,7 @@ const (
 	DecideBuild                                // node A's N-th process is of the build before
 	DecideInject                               // a fault of class M strikes a message from A to B, Msg, its N-th
 	DecideMidChange                            // a fault strikes node A at its N-th step in a change of members, and which
+	DecideUsers                                // client A's N-th operation is about users
 	DecisionEnd
 )
 
@@ -103,7 +104,7 @@ var decisionNames = [...]string{"", "lose", "duplicate", "delay", "copy-delay", 
 	"lose-kind", "burst", "burst-lose", "damage", "reset", "suffix", "redial", "replay", "left-how", "left-who", "left-lose",
 	"read-hold", "weak", "repeat",
 	"rot-if", "rot-file", "rot-at", "rot-bit", "rot-then", "images", "timers-first", "echo", "rot-aim", "read-alone", "haunt", "crawl", "sync-aim", "together", "call-late", "alike", "result", "mixed", "unnamed", "cut-write", "misread", "misread-at", "misread-again", "lose-site", "astray",
-	"rot-head", "build", "inject", "mid-change"}
+	"rot-head", "build", "inject", "mid-change", "users"}
 
 func (k DecisionKind) String() string { return decisionNames[k] }
 

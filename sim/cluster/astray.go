@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/choice"
 	"github.com/openvstorage/arakoon-go/sim/config"
 	"github.com/openvstorage/arakoon-go/sim/trace"
+	"github.com/openvstorage/arakoon-go/sim/workload"
 )
 
 // A store may diverge: memory flips a bit, or code isn't deterministic, and one node
@@ -42,6 +43,7 @@ func (n *Node) executes(i core.Instance, v core.Value) core.Value {
 		return v
 	}
 	u, _ := command.Decode(updates[0])
+	caller, u := command.Caller(u)
 	set, ok := u.(command.Set)
 	if !ok || len(set.Value) == 0 || !n.W.mayStray(n) {
 		return v
@@ -51,7 +53,7 @@ func (n *Node) executes(i core.Instance, v core.Value) core.Value {
 	n.W.Line(trace.Disk, n.Id(), "executes instance %d wrongly", i)
 	set.Value = slices.Clone(set.Value)
 	set.Value[0] ^= byte(1 + n.W.Counts[config.FaultAstray]%255) // another one each time: two nodes with the same error are a majority
-	updates[0] = command.Encode(set)
+	updates[0] = command.Encode(workload.Operation{Update: set}.As(caller).Update)
 	return core.EncodeBatch(updates)
 }
 

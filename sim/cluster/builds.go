@@ -4,9 +4,12 @@ import (
 	"errors"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/choice"
 	"github.com/openvstorage/arakoon-go/sim/config"
 	"github.com/openvstorage/arakoon-go/sim/trace"
+	"github.com/openvstorage/arakoon-go/sim/workload"
 )
 
 // Operators replace builds one node at a time, and sometimes back again: in some runs a
@@ -60,4 +63,34 @@ func (n *Node) Outdated() {
 func (n *Node) goesOn(version byte, since core.Instance) {
 	n.W.Watch.hitIf(n.Needs != 0 && version > n.Needs && since != 0, MarkVersion)
 	n.Needs = version
+}
+
+// sendable takes the caller's name off an update until the cluster has the version for it, as a
+// host does. A change of users keeps it: the replica must refuse that.
+func (w *World) sendable(op workload.Operation) workload.Operation {
+	_, bare := command.Caller(op.Update)
+	if command.NeedsVersion(bare) == 0 && w.Truth.Ghost.VersionAt(w.Truth.Ghost.Prefix) < command.UsersVersion {
+		op.Update = bare
+	}
+	return op
+}
+
+// submit hands an update to the replica.
+func (n *Node) submit(r *Request) {
+	n.Replica.Submit(replica.Request{Update: r.Encoded, Err: n.Replica.Admit(r.Encoded), Tag: r, NeedsVersion: command.NeedsVersion(r.Op.Update)})
+}
+
+// tooEarly reports whether the request was refused for the cluster's version. That may last for
+// the whole run, so its client goes on with the next one.
+func (r *Request) tooEarly() bool {
+	return r.Outcome == NothingHappened && r.Refused == replica.ErrOldVersion.Error()
+}
+
+// checkVersion is check same-state for the build before, whose processes run this build's store
+// here: a real one would fail on an update of a later version, where the others execute it.
+func (n *Node) checkVersion(r *Request) {
+	needs := command.NeedsVersion(r.Op.Update)
+	if needs != 0 && needs > n.W.Truth.Ghost.VersionAt(r.Instance) {
+		n.W.Fail("same-state", "n%d executed %s in instance %d, before all nodes speak version %d", n.Seat, r.Words(), r.Instance, needs)
+	}
 }

@@ -49,9 +49,12 @@ func (b *Bulk) tick() {
 	}
 	b.underWay = true
 	b.n++
-	u := b.update()
+	op := workload.Operation{Update: b.update()}
+	if w.Opts.Users > 0 {
+		op = w.sendable(op.As(workload.Admin))
+	}
 	n := w.Nodes[holder]
-	r := &Request{Op: workload.Operation{Update: u}, Encoded: command.Encode(u), Sent: w.Now, OnAnswer: func(*Request) { b.underWay = false }}
+	r := &Request{Op: op, Encoded: command.Encode(op.Update), Sent: w.Now, OnAnswer: func(*Request) { b.underWay = false }}
 	r.Node = n.Id()
 	w.Push(Event{At: w.Now, Kind: EvRequest, Node: n.Id(), Life: n.Life, Req: r})
 }

@@ -3,12 +3,12 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/model"
 	"github.com/openvstorage/arakoon-go/sim/choice"
 	"github.com/openvstorage/arakoon-go/sim/config"
 	"github.com/openvstorage/arakoon-go/sim/oracle"
@@ -113,8 +113,13 @@ func (c *Client) issue() {
 	if c.Current != nil {
 		return
 	}
-	c.Send(&Request{Client: c, Op: workload.New(&w.Opts, w.Choose).Draw(c.Id, c.n, c.seen)})
+	c.Send(&Request{Client: c, Op: c.draw()})
 	w.Push(Event{At: w.Now + 4*int64(w.Opts.Lease), Kind: evClientTimeout, Node: c.Id, Req: c.Current})
+}
+
+// draw draws the client's next operation.
+func (c *Client) draw() workload.Operation {
+	return c.w.sendable(workload.New(&c.w.Opts, c.w.Choose).Draw(c.Id, c.n, c.seen))
 }
 
 // Send sends a request to the node that the client believes in.
@@ -170,7 +175,7 @@ func (c *Client) answered(r *Request) {
 	if c == nil || c.Current != r || r.ended {
 		return
 	}
-	if r.Outcome != NothingHappened {
+	if r.Outcome != NothingHappened || r.tooEarly() {
 		c.end(r)
 		return
 	}
@@ -208,6 +213,7 @@ func (c *Client) conclude(r *Request) {
 	if r.Outcome == Success {
 		c.Done++
 		c.learn(r)
+		c.w.Watch.usersSeen(r)
 	}
 }
 
@@ -239,14 +245,16 @@ func (c *Client) repeats(r *Request, n uint32) bool {
 // learn remembers a value, for tests that may succeed later.
 func (c *Client) learn(r *Request) {
 	c.stamp = max(c.stamp, r.Instance)
-	switch u := r.Op.Update.(type) {
+	_, update := command.Caller(r.Op.Update)
+	_, query := command.QueryCaller(r.Op.Query)
+	switch u := update.(type) {
 	case command.Set:
 		c.seen[u.Key] = command.Some(u.Value)
 	case command.TestAndSet:
 		c.seen[u.Key] = r.result.Option
 	default: // the others teach nothing worth keeping
 	}
-	if q, ok := r.Op.Query.(command.Get); ok && r.Reply.Code == command.CodeOK {
+	if q, ok := query.(command.Get); ok && r.Reply.Code == command.CodeOK {
 		c.seen[q.Key] = command.Some(r.Reply.Value)
 	}
 }
@@ -375,7 +383,7 @@ func (n *Node) Answer(a *replica.Answer) {
 	switch {
 	case r.Order != nil:
 		n.obeyed(r, a.Err)
-	case errors.Is(a.Err, replica.ErrNotMaster), errors.Is(a.Err, replica.ErrBusy),
+	case errors.Is(a.Err, replica.ErrNotMaster), errors.Is(a.Err, replica.ErrBusy), errors.Is(a.Err, replica.ErrOldVersion),
 		errors.Is(a.Err, replica.ErrDiskFull), errors.Is(a.Err, replica.ErrNoView), errors.Is(a.Err, replica.ErrReadOnly):
 		r.Refused = a.Err.Error()
 		n.W.Watch.refused(r, a.Err)
@@ -397,6 +405,7 @@ func (n *Node) Answer(a *replica.Answer) {
 		n.W.Checks.Acknowledged(n, a.Instance)
 		r.result = kvstore.ResultOf(a.Result)
 		r.Instance = a.Instance
+		n.checkVersion(r)
 		n.Reply(r, Success)
 	}
 }
@@ -488,7 +497,7 @@ func (r *Request) Words() string {
 	if r.Op.Query != nil {
 		asked, got = r.Op.Query, r.Reply
 	}
-	text := strings.TrimPrefix(fmt.Sprintf("%T%+q", asked, asked), "command.")
+	text := model.Words(asked)
 	if r.Outcome == Success {
 		text += fmt.Sprintf(" = %v", got)
 	}

@@ -62,6 +62,11 @@ const (
 	MarkTruce
 	MarkMixed
 	MarkVersion
+	MarkUsersChanged
+	MarkRoleRevoked
+	MarkUpdateDenied
+	MarkReadDenied
+	MarkUsersTooEarly
 	markEnd
 )
 
@@ -126,6 +131,11 @@ var markTable = [markEnd]markInfo{
 	MarkMended:          {"mended", "a store that was wrong was found out, and got a snapshot", 170},
 	MarkMixed:           {"mixed", "nodes of two versions spoke to each other", 0},
 	MarkVersion:         {"version", "a cluster went on to a higher version", 0},
+	MarkUsersChanged:    {"users-changed", "a change of users, roles or tokens succeeded", 132},
+	MarkRoleRevoked:     {"role-revoked", "a user lost a role", 42},
+	MarkUpdateDenied:    {"update-denied", "an update was denied", 128},
+	MarkReadDenied:      {"read-denied", "a query was denied", 90},
+	MarkUsersTooEarly:   {"users-too-early", "an update was refused because not all nodes speak its version", 76},
 	MarkTruce:           {"truce", "a cluster recovered, and the faults began again", 741},
 }
 

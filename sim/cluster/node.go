@@ -377,7 +377,7 @@ func (n *Node) take(in *Input) {
 	case InMessage:
 		n.deliver(now, in.Env)
 	case inUpdate:
-		n.Replica.Submit(replica.Request{Update: in.Req.Encoded, Err: n.Replica.Admit(in.Req.Encoded), Tag: in.Req})
+		n.submit(in.Req)
 	case InRead:
 		n.Replica.Read(in.Req)
 	case inLocal:

@@ -67,7 +67,7 @@ func (c *Client) nextOperation() (op workload.Operation, any bool) {
 		return op, false
 	}
 	c.n++
-	op = workload.New(&c.w.Opts, c.w.Choose).Draw(c.Id, c.n, c.seen)
+	op = c.draw()
 	op.Strength = workload.Consistent // weak reads have connections of their own
 	return op, true
 }
@@ -198,7 +198,7 @@ func (p *Pipe) end(o outcome) {
 func (p *Pipe) conclude(r *Request) {
 	c := p.Client
 	r.ended = true
-	if r.Outcome == NothingHappened {
+	if r.Outcome == NothingHappened && !r.tooEarly() {
 		c.again = append(c.again, r.Op)
 		return
 	}

@@ -121,7 +121,7 @@ func (n *Node) handCalls() {
 			n.forget(r)
 			continue
 		}
-		n.Replica.Submit(replica.Request{Update: r.Encoded, Err: n.Replica.Admit(r.Encoded), Tag: r})
+		n.submit(r)
 	}
 	n.W.Checks.AfterEvent()
 }
@@ -145,10 +145,10 @@ func (p *Pipe) settle(r *Request, o outcome) {
 }
 
 // ends reports whether an answer ends the connection: what a user function failed with,
-// or a refusal; a full disk still takes deletes.
+// or a refusal; a full disk still takes deletes, and an old version all other updates.
 func (r *Request) ends() bool {
 	return r.Outcome == Success && r.result.Code.Closes() ||
-		r.Outcome == NothingHappened && r.Refused != replica.ErrDiskFull.Error()
+		r.Outcome == NothingHappened && r.Refused != replica.ErrDiskFull.Error() && !r.tooEarly()
 }
 
 // answer sends the answers that may leave.

@@ -271,6 +271,7 @@ func (k *watch) goesLong(n *Node) {
 
 // refused takes in that a process has refused a request.
 func (k *watch) refused(r *Request, why error) {
+	k.hitIf(errors.Is(why, replica.ErrOldVersion), MarkUsersTooEarly)
 	if errors.Is(why, replica.ErrBusy) {
 		long := k.w.Now-r.Taken > int64(k.w.Opts.Lease)/2
 		k.hitIf(long, MarkBusyMemory)
@@ -281,9 +282,21 @@ func (k *watch) refused(r *Request, why error) {
 // outcomeUnknown takes in an update whose client doesn't know. Others than a Set may
 // have been chosen for another client as well.
 func (k *watch) outcomeUnknown(r *Request) {
-	if _, ok := r.Op.Update.(command.Set); ok {
+	_, u := command.Caller(r.Op.Update)
+	if _, ok := u.(command.Set); ok {
 		k.unknown = append(k.unknown, r.Encoded)
 	}
+}
+
+// usersSeen takes in the answer that a client got.
+func (k *watch) usersSeen(r *Request) {
+	_, bare := command.Caller(r.Op.Update)
+	_, changes := bare.(command.UserChange)
+	_, revokes := bare.(command.RevokeRole)
+	k.hitIf(r.result.Code == command.CodeDenied, MarkUpdateDenied)
+	k.hitIf(r.Reply.Code == command.CodeDenied, MarkReadDenied)
+	k.hitIf(changes && r.result.Code == command.CodeOK, MarkUsersChanged)
+	k.hitIf(revokes && r.result.Code == command.CodeOK, MarkRoleRevoked)
 }
 
 // finish looks at what the disks held in the whole run.

@@ -29,9 +29,9 @@ func (o *Options) swarmMembers(s *choice.Stream) {
 }
 
 // swarmDelta mostly brings boundaries near, so that a run has more of them. Waivers need the room
-// of the default, and the build before knows no other.
+// of the default.
 func (o *Options) swarmDelta(s *choice.Stream) {
-	if o.Rule != core.RuleLocality.String() && o.Older == 0 {
+	if o.Rule != core.RuleLocality.String() {
 		o.Delta = choice.Pick(s, 0, core.DefaultAlpha+1, core.DefaultAlpha+1, 24)
 	}
 }

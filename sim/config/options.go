@@ -87,6 +87,7 @@ type Options struct {
 	Repeat     int    // per update of unknown outcome: its client repeats it
 	Alike      int    // per operation: it takes a lock or gives it back, in the same bytes as everybody's
 	Mixed      int    // per operation: it is a sequence of any steps
+	Users      int    // per operation: it changes or lists users; 0: no client has an identity
 	Bulk       int    // distinct keys of a load beside the clients that nobody reads; 0: none
 
 	Datacentres int          // nodes are dealt out to so many, in turn; 0: none is named
@@ -279,6 +280,7 @@ var Fields = append([]field{
 	ppmField("repeat", func(o *Options) *int { return &o.Repeat }),
 	ppmField("alike", func(o *Options) *int { return &o.Alike }),
 	ppmField("mixed", func(o *Options) *int { return &o.Mixed }),
+	ppmField("users", func(o *Options) *int { return &o.Users }),
 	ppmField("read-hold", func(o *Options) *int { return &o.ReadHold }),
 	boolField("leave-out", func(o *Options) *bool { return &o.LeaveOut }),
 	ppmField("lose-site", func(o *Options) *int { return &o.LoseSite }),

@@ -22,7 +22,7 @@ func SpecOptions(seed uint64) Options {
 	o.Pipeline, o.Room = 0, 0                    // what comes together is one instance, and there is less to tell
 	o.Campaign, o.Batch = campaignRecoverable, 0 // the spec's disk has all of a step or nothing
 	o.Flight = 0                                 // it proposes again in one step
-	o.Addresses, o.Delta = false, 0
+	o.Addresses, o.Delta, o.Users = false, 0, 0
 	specThemes[s.Below(len(specThemes))](&o, s)
 	return o
 }

@@ -73,6 +73,7 @@ func Swarm(seed uint64) Options {
 	o.swarmTheme(seed)
 	if !Bare(seed) {
 		o.swarmMembers(choice.NamedStream(seed, "options/members"))
+		o.Users = choice.Pick(choice.NamedStream(seed, "options/users"), 0, 0, 0, 0, 0, 0, 0, 0, 50_000, 250_000)
 	}
 	return o
 }

@@ -113,6 +113,6 @@ func (d *Digests) Content(i core.Instance) [16]byte {
 	c := d.Reference.content(i)
 	b := binary.LittleEndian.AppendUint64(nil, c.entries)
 	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, c.digest.Hi), c.digest.Lo)
-	sum := sha256.Sum256(b)
+	sum := sha256.Sum256(append(b, c.policy...))
 	return [16]byte(sum[:16])
 }

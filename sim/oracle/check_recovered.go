@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -25,6 +26,7 @@ type contentAt struct {
 	keys    int
 	entries uint64
 	digest  kvstore.Digest
+	policy  []byte // users and roles, encoded
 }
 
 // Chain returns the apply chain after instance i, which is chosen.
@@ -61,7 +63,7 @@ func (r *Reference) content(i core.Instance) contentAt {
 	if r.contents == nil {
 		r.contents = map[core.Instance]contentAt{}
 	}
-	r.contents[i] = contentAt{KeyCount(v), entries, digest}
+	r.contents[i] = contentAt{KeyCount(v), entries, digest, v.Policy().Encode()}
 	return r.contents[i]
 }
 
@@ -107,6 +109,8 @@ func (r *Reference) Matches(what string, got *kvstore.View) *Violation {
 	switch {
 	case got.Chain() != chain:
 		return Violated("same-state", "%s: after instance %d the hash over all that was applied is %x, and the chosen values make %x", what, i, got.Chain(), chain)
+	case !bytes.Equal(got.Policy().Encode(), want.policy):
+		return Violated("same-state", "%s: after instance %d the users are %q, and the chosen values make %q", what, i, got.Policy().Encode(), want.policy)
 	case keys != want.keys:
 		return Violated("same-state", "%s: after instance %d there are %d keys, and the chosen values make %d", what, i, keys, want.keys)
 	}

@@ -98,7 +98,15 @@ const membersVersion = 3
 
 // MayChange reports whether the cluster speaks a version in which members change.
 func (g *Ghost) MayChange() bool {
-	return g.Genesis != nil && max(g.Genesis.Version, g.setting(g.Prefix).Version) >= membersVersion
+	return g.VersionAt(g.Prefix) >= membersVersion
+}
+
+// VersionAt returns the cluster's version after instance i, which is chosen; 0 before its genesis.
+func (g *Ghost) VersionAt(i core.Instance) byte {
+	if g.Genesis == nil {
+		return 0
+	}
+	return max(g.Genesis.Version, g.setting(i).Version)
 }
 
 // LastChange returns the instance of the newest entry that changed the members or the version.

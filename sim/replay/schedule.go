@@ -85,6 +85,7 @@ var topicOf = map[choice.DecisionKind]int{ // looked up, never ranged over
 	choice.DecideWeak:        topicClients,
 	choice.DecideRepeat:      topicClients,
 	choice.DecideAlike:       topicClients,
+	choice.DecideUsers:       topicClients,
 	choice.DecideMixed:       topicClients,
 	choice.DecideTimersFirst: topicProcesses, choice.DecideReadAlone: topicProcesses,
 	choice.DecideClientDelay: topicClients, choice.DecideClientLose: topicClients, choice.DecideClientThink: topicClients, choice.DecideBulk: topicClients,

@@ -122,6 +122,7 @@ var phrases = []phrase{
 	{kind: choice.DecideCallLate, text: "the last {C} requests of connections reach {A} too late for its {N} turn"},
 	{kind: choice.DecideRepeat, text: "{client} repeats its {N} request, whose outcome it doesn't know"},
 	{kind: choice.DecideAlike, text: "{client} wants a lock in its {N} operation"},
+	{kind: choice.DecideUsers, text: "{client} changes or lists users in its {N} operation"},
 	{kind: choice.DecideMixed, text: "{client} does several things at once in its {N} operation"},
 	{kind: choice.DecideTimersFirst, text: "{A} looks at its clock first when it goes on the {N} time"},
 	{kind: choice.DecideLeftLose, text: "lose the {N} {msg} from {A} to {B} for good"},

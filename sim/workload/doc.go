@@ -2,5 +2,6 @@
 // the run's choices.
 //
 // workload.go has the operations that touch one key or a few, wide.go larger and stranger ones,
-// mixed.go sequences of any steps; strength.go says which state a query wants.
+// mixed.go sequences of any steps, users.go identities and changes of users;
+// strength.go says which state a query wants.
 package workload

@@ -46,15 +46,23 @@ type draw struct {
 // Draw draws the n-th operation of a client.
 func (wl Workload) Draw(client uint8, n uint32, seen map[string]command.Option) Operation {
 	d := &draw{Workload: wl, seen: seen, client: client, n: n}
-	kinds := operationKinds(wl.opts)
-	id := choice.Identity{A: client, N: n}
-	if wl.choose(id, choice.DecideAlike, choice.Odds{PPM: wl.opts.Alike, Ways: 1}) != 0 {
+	if wl.opts.Users > 0 {
+		return d.withUsers()
+	}
+	return d.operation()
+}
+
+// operation draws one on keys.
+func (d *draw) operation() Operation {
+	kinds := operationKinds(d.opts)
+	id := choice.Identity{A: d.client, N: d.n}
+	if d.choose(id, choice.DecideAlike, choice.Odds{PPM: d.opts.Alike, Ways: 1}) != 0 {
 		return d.lock()
 	}
-	if wl.choose(id, choice.DecideMixed, choice.Odds{PPM: wl.opts.Mixed, Ways: 1}) != 0 {
+	if d.choose(id, choice.DecideMixed, choice.Odds{PPM: d.opts.Mixed, Ways: 1}) != 0 {
 		return d.mixed()
 	}
-	return d.weaken(kinds[wl.choose(id, choice.DecideClientOp, choice.Always(len(kinds)-1))](d))
+	return d.weaken(kinds[d.choose(id, choice.DecideClientOp, choice.Always(len(kinds)-1))](d))
 }
 
 // KindNames are what the kinds of operations come to, each drawn once as mild as it can be.

@@ -7,7 +7,7 @@ var (
 	BugPromiseNotPersisted  = bug("promise-not-persisted", "seed 1", "spec-step,durable-before-send", "no record of a promise is written")
 	BugVoteBeforeSync       = bug("vote-before-sync", "seed 1", "durable-before-send", "what waits for the log's sync leaves at once")
 	BugAcceptIgnoresPromise = bug("accept-ignores-promise", "schedule", "spec-step,promises-only-grow", "an acceptor follows a lower ballot than it promised")
-	BugBallotsNotUnique     = bug("ballots-not-unique", "seed 152", "agreement,one-value-per-ballot,checkers-agree", "two ballots are compared by their rounds only")
+	BugBallotsNotUnique     = bug("ballots-not-unique", "seed 552", "agreement,one-value-per-ballot,checkers-agree", "two ballots are compared by their rounds only")
 	BugParkedSurvives       = bug("parked-survives", "explorer ballots=2,values=1,crashes=0,slow=0,standers=2", "", "what was parked in one ballot is accepted in the next")
 	BugHeldCutBehind        = bug("held-cut-behind", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "a replaced entry takes those behind it along, as in Raft")
 	BugNotHighestBallot     = bug("not-highest-ballot", "schedule", "spec-step,proposal-from-quorum", "any reported value is proposed again")
@@ -105,12 +105,20 @@ var (
 	BugReadOvertakes     = bug("read-overtakes", "seed 2", "connection-order", "a read doesn't wait for the updates before it on its connection")
 	BugReadOnlyIgnored   = bug("read-only-ignored", "scenario read-only", "", "a read-only node takes updates")
 
+	// Users and roles.
+	BugRolesNotInCheckpoint = bug("roles-not-in-checkpoint", "seed 17", "same-state", "a checkpoint has the keys and no users")
+	BugRolesNotInSnapshot   = bug("roles-not-in-snapshot", "seed 54", "same-state", "a snapshot has the keys and no users")
+	BugFirstStepDecides     = bug("first-step-decides", "seed 77", "linearizable", "a sequence is allowed if its first step is")
+	BugLowerEndDecides      = bug("lower-end-decides", "seed 207", "linearizable", "a range is allowed if its lowest key is")
+	BugLastAdminGoes        = bug("last-admin-goes", "seed 46", "linearizable", "the last admin can be removed, or lose its role")
+	BugUsersBeforeVersion   = bug("users-before-version", "seed 28", "same-state", "a change of users enters a log that an older build still executes")
+
 	// The simulator.
 	BugMapRange = bug("map-range", "hunt smoke:1 --seeds 20 --again 1 --out=", "deterministic", "a turn takes its inputs in the order of a map")
 
 	// Bugs that the simulator found, as the code was then.
 	BugInstallsWhileStanding = bug("installs-while-standing", "schedule", "no-panic", "who begins to install a snapshot stays in its election")
-	BugLearnerRests          = bug("learner-rests", "schedule", "liveness", "a learner asks for nothing more behind a snapshot")
+	BugLearnerRests          = bug("learner-rests", "test TestSnapshot_ALearnerAsksOnBehindIt", "", "a learner asks for nothing more behind a snapshot")
 	BugLengthUnchecked       = bug("length-unchecked", "schedule", "liveness", "a frame's length is believed, whatever its checksum says")
 	BugMovedIsGone           = bug("moved-is-gone", "schedule", "liveness", "who reads its log while a snapshot makes it anew throws its state away")
 	BugHeaderOverwritten     = bug("header-overwritten", "schedule", "exact-recovery", "a segment that a start wrote anew names other records than the batch before it held")

@@ -1,0 +1,118 @@
+package model
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+)
+
+// users are the users of a store, in two tables. The model has no limit on their size.
+type users struct {
+	tokens state // per name the hash of its token; empty: it has none
+	roles  state // per grantKey the role, as one byte
+}
+
+// grantKey is unambiguous, since no user has a zero byte in its name.
+func grantKey(name, prefix string) string { return name + "\x00" + prefix }
+
+func (us users) exists(name string) bool { return us.tokens.get(name).Some }
+
+func (us users) grantsOf(name string) []command.Grant {
+	var grants []command.Grant
+	for _, p := range us.roles {
+		if owner, prefix, _ := strings.Cut(p.key, "\x00"); owner == name {
+			grants = append(grants, command.Grant{Role: command.Role(p.value[0]), Prefix: prefix})
+		}
+	}
+	return grants
+}
+
+// may reports whether a user has the role on all keys that begin with start.
+func (us users) may(name string, role command.Role, start string) bool {
+	return slices.ContainsFunc(us.grantsOf(name), func(g command.Grant) bool {
+		return g.Role >= role && strings.HasPrefix(start, g.Prefix)
+	})
+}
+
+// change executes a change that the caller is allowed to ask for.
+func (us users) change(caller string, c command.UserChange) (users, command.Code) {
+	if _, adds := c.(command.AddUser); !adds && !us.exists(c.Subject()) {
+		return us, command.CodeNotFound
+	}
+	next, code := us.changed(caller, c)
+	if code != command.CodeOK {
+		return us, code
+	}
+	if !slices.ContainsFunc(next.tokens.keys(), func(name string) bool { return next.may(name, command.RoleAdmin, "") }) {
+		return us, command.CodeBadInput
+	}
+	return next, command.CodeOK
+}
+
+// changed returns the users after a change; they have no meaning unless the code is CodeOK.
+func (us users) changed(caller string, c command.UserChange) (users, command.Code) {
+	switch c := c.(type) {
+	case command.AddUser:
+		return us.added(caller, c.Name)
+	case command.RemoveUser:
+		us.tokens = us.tokens.with(c.Name, command.None)
+		us.roles = us.roles.only(func(key string) bool { return !strings.HasPrefix(key, grantKey(c.Name, "")) })
+		return us, command.CodeOK
+	case command.GrantRole:
+		return us.granted(c.User, c.Grant)
+	case command.RevokeRole:
+		had := slices.Contains(us.grantsOf(c.User), c.Grant)
+		us.roles = us.roles.with(grantKey(c.User, c.Grant.Prefix), command.None)
+		return us, unless(had, command.CodeNotFound)
+	case command.SetToken:
+		taken := slices.ContainsFunc(us.tokens, func(p pair) bool { return p.key != c.User && p.value == string(c.Hash) })
+		us.tokens = us.tokens.with(c.User, command.Some(c.Hash))
+		return us, unless(len(c.Hash) == 0 || len(c.Hash) == 32 && !taken && c.User != command.Anonymous, command.CodeBadInput)
+	default:
+		panic("model: unknown change of users")
+	}
+}
+
+// unless returns the code of a failure, or CodeOK if all is good.
+func unless(good bool, failure command.Code) command.Code {
+	if good {
+		return command.CodeOK
+	}
+	return failure
+}
+
+func (us users) added(caller, name string) (users, command.Code) {
+	first := len(us.tokens) == 0
+	if command.CheckUserName(name) != nil || first && name != caller {
+		return us, command.CodeBadInput
+	}
+	if !us.exists(name) {
+		us.tokens = us.tokens.with(name, command.Some(nil))
+	}
+	if first {
+		return us.granted(name, command.Grant{Role: command.RoleAdmin})
+	}
+	return us, command.CodeOK
+}
+
+func (us users) granted(name string, g command.Grant) (users, command.Code) {
+	known := g.Role == command.RoleRead || g.Role == command.RoleWrite || g.Role == command.RoleAdmin && name != command.Anonymous
+	us.roles = us.roles.with(grantKey(name, g.Prefix), command.Some([]byte{byte(g.Role)}))
+	return us, unless(known && len(g.Prefix) <= 1024, command.CodeBadInput)
+}
+
+// seenBy answers ListUsers.
+func (us users) seenBy(caller string) []command.User {
+	var list []command.User
+	for _, p := range us.tokens {
+		whole := p.key == caller || us.may(caller, command.RoleAdmin, "")
+		grants := slices.DeleteFunc(us.grantsOf(p.key), func(g command.Grant) bool {
+			return !whole && !us.may(caller, command.RoleAdmin, g.Prefix)
+		})
+		if whole || len(grants) > 0 {
+			list = append(list, command.User{Name: p.key, Grants: grants, HasToken: whole && p.value != ""})
+		}
+	}
+	return list
+}
