@@ -40,7 +40,7 @@ var sentences = [...]struct{ what, next string }{
 	NotANode:        {"the certificate is not for this use: a node's must allow serverAuth and clientAuth", "arakoon tls issue NODE"},
 	NoCertificate:   {"the other side shows no certificate", "give it one: arakoon tls issue NAME"},
 	SpeaksClearText: {"the other side speaks clear text, and this one TLS", "give both the same tls options; while they differ, tls_optional = true"},
-	SpeaksTLS:       {"the other side speaks TLS, and this one clear text", "give both the same tls options; while they differ, tls_optional = true"},
+	SpeaksTLS:       {"the other side speaks TLS, and this one clear text", "give both the same tls options; a node reads them when it starts"},
 	NothingInCommon: {"the two sides have no version or cipher suite of TLS in common", "check tls_version and tls_cipher_list"},
 	OwnExpired:      {"the other side says that this side's certificate has expired or is not valid yet", "arakoon tls renew, or correct the clock"},
 	OwnUnknownCA:    {"the other side doesn't trust the CA of this side's certificate", "give both sides the same tls_ca_cert, and certificates of that CA"},
@@ -97,7 +97,7 @@ func explainCertificate(err error) *Error {
 	e, ok := errors.AsType[x509.CertificateInvalidError](err)
 	switch {
 	case ok && e.Reason == x509.Expired:
-		return &Error{Expired, fmt.Sprintf("that of %.64q is valid from %s to %s", Name(e.Cert), e.Cert.NotBefore.Format(time.DateOnly), e.Cert.NotAfter.Format(time.DateOnly))}
+		return &Error{Expired, fmt.Sprintf("that of %.64q is valid from %s to %s", Name(e.Cert), e.Cert.NotBefore.Format(time.RFC3339), e.Cert.NotAfter.Format(time.RFC3339))}
 	case ok && e.Reason == x509.IncompatibleUsage:
 		return &Error{NotANode, fmt.Sprintf("it is that of %.64q", Name(e.Cert))}
 	}

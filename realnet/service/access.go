@@ -50,8 +50,10 @@ func (s *session) denial(u command.Update) (denied error, alive bool) {
 	return view.Policy().CheckUpdate(s.user, u), true
 }
 
-// explainDenial adds to a denial why the client's certificate doesn't count, if that is so.
-func (s *session) explainDenial(message string) string {
+// noteDenial tells the log of a denial, without the key. It returns the message for the client, which also
+// says why its certificate doesn't count, if that is so.
+func (s *session) noteDenial(message string) string {
+	s.service.warnings.Warn("denied a request: its user lacks a role", "user", s.user, "remote", s.nc.RemoteAddr().String())
 	if s.unverified == nil {
 		return message
 	}

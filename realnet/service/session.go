@@ -134,7 +134,7 @@ func (s *session) closeGracefully() {
 // fail gives a failure as an answer; false if that ends the connection.
 func (s *session) fail(code command.Code, message string) bool {
 	if code == command.CodeDenied {
-		message = s.explainDenial(message)
+		message = s.noteDenial(message)
 	}
 	if code != command.CodeNotFound { // no order fails so, and reads often do
 		s.failure = &command.Error{Code: code, Message: message}

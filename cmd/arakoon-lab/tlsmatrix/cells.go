@@ -89,7 +89,7 @@ var (
 	}
 	// A user's name is wrong once the cluster has users, and it is none of them. A denied read isn't logged.
 	callerIsUnknown = map[string][]cell{
-		clientPort: {{caller: wrongName, callerSays: "other*is no user"}},
+		clientPort: {{caller: wrongName, callerSays: "other*is no user", nodeSays: "denied a request*other"}},
 		adminPort:  {{caller: wrongName, served: true}}, // health needs no role
 	}
 	callerIsNode = []cell{
