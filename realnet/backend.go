@@ -40,12 +40,9 @@ func (s *Server) Version() byte { return s.loop.published.Load().Protocol.Versio
 // Policy returns the users and roles after the last instance that this node has applied.
 func (s *Server) Policy() *access.Policy { return s.store.Policy() }
 
-// PolicyPending reports whether a node with TLS still replays its log. Its policy is that of the checkpoint
-// meanwhile, which may be from before there were users.
-func (s *Server) PolicyPending() bool {
-	st := s.loop.published.Load()
-	return s.protection.files != nil && st.Applied < st.ReplayThrough
-}
+// PolicyPending reports whether a node with TLS still catches up after its start. Its policy may be from
+// before there were users meanwhile.
+func (s *Server) PolicyPending() bool { return s.protection.files != nil && s.loop.starting.Load() }
 
 // Protection describes the node's TLS, and how far it is open.
 func (s *Server) Protection() client.Protection { return s.protection.describe(s.Policy().Open()) }

@@ -24,6 +24,21 @@ type lagTracker struct {
 	behind bool
 }
 
+// firstGoal is what was chosen when a node first heard of a master. Until the node has applied that, its
+// state may be of any age: a new disk goes through the whole history.
+type firstGoal struct {
+	fixed    bool
+	instance core.Instance
+}
+
+// reached takes in a status, and reports whether the node has applied the goal as far as it is known.
+func (g *firstGoal) reached(st *replica.Status) bool {
+	if !g.fixed {
+		g.fixed, g.instance = st.Master != "", max(st.HeardCommit, st.ReplayThrough)
+	}
+	return st.Applied >= g.instance
+}
+
 func (p *lagTracker) observe(now core.Time, st *replica.Status) {
 	if st.Master == "" && !service.AwaitsReelection(st) {
 		*p = lagTracker{behind: true} // until it has shown otherwise

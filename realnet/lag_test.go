@@ -34,3 +34,11 @@ func TestLagTracker_BehindUntilItAppliesQuickly(t *testing.T) {
 	}
 	require.True(t, look("n1", 200_000, 100_000), "it stands still")
 }
+
+func TestFirstGoal_IsWhatTheFirstMasterHadChosen(t *testing.T) {
+	var g firstGoal
+	require.False(t, g.reached(&replica.Status{Applied: 3, ReplayThrough: 5}), "it replays")
+	require.True(t, g.reached(&replica.Status{Applied: 5, ReplayThrough: 5}), "alone it has to go by what it has")
+	require.False(t, g.reached(&replica.Status{Applied: 5, HeardCommit: 90, Master: "n1"}))
+	require.True(t, g.reached(&replica.Status{Applied: 90, HeardCommit: 95, Master: "n1"}), "a busy cluster is always a little ahead")
+}

@@ -42,7 +42,9 @@ type loop struct {
 	published atomic.Pointer[replica.Status]
 	statusAt  core.Time
 	lag       lagTracker
-	behind    atomic.Bool  // a copy of lag.behind for other goroutines
+	behind    atomic.Bool // a copy of lag.behind for other goroutines
+	firstGoal firstGoal
+	starting  atomic.Bool  // firstGoal is not reached
 	lastTurn  atomic.Int64 // when the loop turned last, for /livez
 
 	store    *kvstore.Store        // nil: it is not sampled
@@ -217,6 +219,7 @@ func (l *loop) publish(now core.Time) {
 	}
 	l.lag.observe(now, &st)
 	l.behind.Store(l.lag.behind)
+	l.starting.Store(!l.firstGoal.reached(&st))
 	admin.LogChanges(l.log, l.published.Swap(&st), &st)
 	l.statusAt = now
 }

@@ -37,7 +37,6 @@ var (
 	ErrCRC     = errors.New("frame checksum")
 	ErrVersion = errors.New("frame version")
 	ErrMessage = errors.New("frame message")
-	ErrAddress = errors.New("frame addressed wrongly")
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -4,7 +4,7 @@
 //	dialler   hello         oldest u8, newest u8 (versions spoken), cluster id, sender, addressee
 //	listener  welcome       version u8 (0: refused), reason
 //
-// If they have agreed on version 3 or more:
+// If they have agreed on a version:
 //
 //	dialler   introduction  0 u8, disk, proof, address
 //	listener  introduction  refusal u8 (0: none), disk, zeros, address

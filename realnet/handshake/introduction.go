@@ -11,9 +11,6 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/address"
 )
 
-// IntroducedFrom is the first version in which introductions follow the welcome.
-const IntroducedFrom byte = 3
-
 // Fingerprint is a hash of an incarnation. Anybody may learn it; zero: not known.
 type Fingerprint [16]byte
 
@@ -29,7 +26,7 @@ func FingerprintOf(i core.Incarnation) Fingerprint {
 // IsZero reports whether the disk is unknown.
 func (f Fingerprint) IsZero() bool { return f == Fingerprint{} }
 
-// Identity tells processes apart that have the same name. That of a peer of version 2 is zero.
+// Identity tells processes apart that have the same name.
 type Identity struct {
 	Disk    Fingerprint
 	Address string // where it listens, by its own configuration; package address reads it
@@ -88,7 +85,7 @@ func ReadIntroduction(src io.Reader) (in Introduction, err error) {
 		return in, ErrMalformed
 	}
 	in = Introduction{Identity{Fingerprint(b[1:]), text}, [16]byte(b[1+len(in.Disk):]), Refusal(b[0])}
-	if in.Disk.IsZero() { // it would pass for any disk, as a peer of version 2 does
+	if in.Disk.IsZero() { // it would pass for any disk
 		return Introduction{}, ErrMalformed
 	}
 	return in, nil

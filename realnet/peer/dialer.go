@@ -194,7 +194,7 @@ func (p *Peer) dial(addr string) (*link, error) {
 	_ = conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	l := &link{Link: route.Link{Dialled: addr}, conn: conn}
 	h := handshake.Hello{Oldest: p.t.version.oldest(), Newest: core.Version, Cluster: p.t.cfg.ClusterID, From: p.t.cfg.Name, To: p.name}
-	if l.version, err = p.sendHello(conn, h); err == nil && l.version >= handshake.IntroducedFrom {
+	if l.version, err = p.sendHello(conn, h); err == nil {
 		l.Identity, err = p.introduce(conn, h)
 	}
 	if err != nil {

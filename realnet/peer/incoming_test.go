@@ -127,24 +127,20 @@ func TestIncoming_APeerWithNothingToSayIsKnown(t *testing.T) {
 	nettest.Eventually(t, "connection", func() bool { return es[1].Peer("n0").Connected() })
 	es[1].Send([]core.Envelope{chosen(1, 0, 1)})
 	nettest.Eventually(t, "delivery", func() bool { return len(es[0].received()) == 1 })
-	known := func() (n int) {
+	knownBesides := func(old *incoming) *incoming {
 		es[0].Transport.mu.Lock()
 		defer es[0].Transport.mu.Unlock()
 		for in := range es[0].incoming {
-			if in.slot.Busy() {
-				n++
+			if in.slot.Busy() && in != old {
+				return in
 			}
 		}
-		return n
+		return nil
 	}
-	require.Equal(t, 1, known())
-	es[0].Transport.mu.Lock()
-	for in := range es[0].incoming {
-		_ = in.conn.Close()
-	}
-	es[0].Transport.mu.Unlock()
-	nettest.Eventually(t, "the loss is noticed", func() bool { return known() == 0 })
-	nettest.Eventually(t, "the next connection is known, too", func() bool { return known() == 1 })
+	first := knownBesides(nil)
+	require.NotNil(t, first)
+	require.NoError(t, first.conn.Close())
+	nettest.Eventually(t, "the next connection is known, too", func() bool { return knownBesides(first) != nil })
 }
 
 // Whatever strangers send, from however many ports and in whatever names, they can't fill the

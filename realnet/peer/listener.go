@@ -143,10 +143,6 @@ func (t *Transport) shakeHands(in *incoming) *rejection {
 	if why := t.answerHello(in, h); why != nil {
 		return why
 	}
-	if in.version < handshake.IntroducedFrom {
-		in.peer.addCaller(in) // it has no identity for which it could be refused
-		return nil
-	}
 	return t.answerIntroduction(in, h)
 }
 
@@ -154,7 +150,7 @@ func (t *Transport) shakeHands(in *incoming) *rejection {
 func (t *Transport) answerHello(in *incoming, h handshake.Hello) *rejection {
 	version, reason := t.version.agree(h)
 	why := t.checkHello(h)
-	if why == nil && in.peer == nil && version < handshake.IntroducedFrom {
+	if why == nil && in.peer == nil && version == 0 {
 		why = t.rejectUnknown(h)
 	}
 	if why != nil {

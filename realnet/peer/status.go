@@ -27,7 +27,7 @@ type transportStats struct {
 	framesIn, framesOut, bytesIn, bytesOut atomic.Uint64
 	messagesIn, messagesOut, dropped       atomic.Uint64
 	badLength, badCRC, badVersion          atomic.Uint64
-	badMessage, badAddress                 atomic.Uint64
+	badMessage                             atomic.Uint64
 	badHandshake, refused, foreign         atomic.Uint64
 }
 
@@ -40,8 +40,8 @@ func (t *Transport) Counters() map[string]uint64 {
 		"messages_in": s.messagesIn.Load(), "messages_out": s.messagesOut.Load(),
 		"dropped": s.dropped.Load(), "bad_length": s.badLength.Load(), "bad_crc": s.badCRC.Load(),
 		"bad_version": s.badVersion.Load(), "bad_message": s.badMessage.Load(),
-		"bad_address": s.badAddress.Load(), "bad_handshake": s.badHandshake.Load(),
-		"refused": s.refused.Load(), "foreign_protocol": s.foreign.Load(),
+		"bad_handshake": s.badHandshake.Load(),
+		"refused":       s.refused.Load(), "foreign_protocol": s.foreign.Load(),
 	}
 }
 
@@ -53,7 +53,7 @@ func (s *transportStats) countFrameError(err error) bool {
 		count *atomic.Uint64
 	}{
 		{frame.ErrLength, &s.badLength}, {frame.ErrCRC, &s.badCRC}, {frame.ErrVersion, &s.badVersion},
-		{frame.ErrMessage, &s.badMessage}, {core.ErrEnvelope, &s.badMessage}, {frame.ErrAddress, &s.badAddress},
+		{frame.ErrMessage, &s.badMessage}, {core.ErrEnvelope, &s.badMessage},
 	} {
 		if errors.Is(err, c.err) {
 			c.count.Add(1)

@@ -88,7 +88,7 @@ func (s *session) mayOrder(op wire.Op) error {
 	return s.service.backend.Policy().Require(s.user, command.Grant{Role: orderNeeds[op]})
 }
 
-// MsgReplaying is the text of the refusal of an order while Backend.PolicyPending.
+// MsgReplaying is the text of the refusal of an order, or of a local read, while Backend.PolicyPending.
 const MsgReplaying = "this node has just started, and doesn't know the users yet: nothing was done, try again later"
 
 var errBrokenOff = errors.New("the connection ended first")

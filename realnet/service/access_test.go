@@ -44,6 +44,9 @@ func TestOrders_AreNotJudgedByAPolicyFromBeforeTheUsers(t *testing.T) {
 	}
 	node.replays.Store(true)
 	require.Equal(t, &command.Error{Code: command.CodeMaxConnections, Message: MsgReplaying}, order(wire.OpFlushStore))
+	c := nettest.Connect(t, addr)
+	c.Send(nettest.Dirty(command.Get{Key: "k"}))
+	require.Equal(t, &command.Error{Code: command.CodeInconsistentRead, Message: MsgReplaying}, c.Receive(wire.OpGet).Err)
 	node.replays.Store(false)
 	require.Nil(t, order(wire.OpFlushStore))
 	require.Equal(t, &command.Error{Code: command.CodeDenied, Message: "anonymous is no user, and lacks the role read on all keys"}, order(wire.OpGetDB))

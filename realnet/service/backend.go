@@ -26,7 +26,7 @@ type Backend interface {
 	Version() byte
 	// Policy returns the users and roles that the node has applied last.
 	Policy() *access.Policy
-	// PolicyPending reports whether those are too old to judge an order by.
+	// PolicyPending reports whether those are too old to judge an order or a local read by.
 	PolicyPending() bool
 
 	Maintainer

@@ -113,6 +113,8 @@ func (v *Service) evaluate(r *wire.Request, views *readViews, q *quota) command.
 		return q.query(views.consistent, r.Query)
 	case !v.cfg.ReadOnly && r.Consistency.Strictness == wire.AtLeast && r.Consistency.Stamp > int64(views.applied):
 		return command.Refused(command.CodeInconsistentRead, wire.MsgNotFresh)
+	case views.local.Policy().Open() && v.backend.PolicyPending(): // these keys may be protected by now
+		return command.Refused(command.CodeInconsistentRead, MsgReplaying)
 	default:
 		return q.query(views.local, r.Query)
 	}

@@ -43,6 +43,7 @@ func DescribeChange(c command.UserChange) (verb, object string) {
 		if len(c.Hash) == 0 {
 			return "user token", c.User + " --remove"
 		}
+	default:
 	}
 	return "user token", c.Subject()
 }

@@ -87,7 +87,7 @@ var (
 	callerIsUser = []cell{
 		{caller: noCertificate, callerSays: "the other side wants a certificate*tls issue", nodeSays: "refused*the other side shows no certificate"},
 	}
-	// A user's name is wrong once the cluster has users, and it is none of them. A denied read isn't logged.
+	// A user's name is wrong once the cluster has users, and it is none of them.
 	callerIsUnknown = map[string][]cell{
 		clientPort: {{caller: wrongName, callerSays: "other*is no user", nodeSays: "denied a request*other"}},
 		adminPort:  {{caller: wrongName, served: true}}, // health needs no role

@@ -14,7 +14,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -73,7 +72,7 @@ func Ask(ctx context.Context, cfg *ini.Config, method string, n *ini.Node, path 
 		return nil, unreached(n, &certs.Error{Mistake: certs.SpeaksTLS})
 	}
 	if resp.StatusCode != http.StatusOK {
-		return body, refusal(n.Name, resp, strings.TrimSpace(string(body)))
+		return body, &Refusal{Node: n.Name, Text: strings.TrimSpace(string(body)), Status: resp.StatusCode, Reason: resp.Header.Get(admin.ReasonHeader)}
 	}
 	return body, nil
 }
@@ -93,16 +92,6 @@ func send(ctx context.Context, dialer certs.Dialer, cluster, method string, n *i
 	req.Header.Set(admin.NodeHeader, n.Name)
 	dial := func(context.Context, string, string) (net.Conn, error) { return dialer.Dial(ctx, n.Name, address) }
 	return (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(req)
-}
-
-// refusal reads an answer other than 200. Builds of version 2 send no code, and their one sentence
-// that matters can't change any more.
-func refusal(node string, resp *http.Response, text string) *Refusal {
-	r := &Refusal{Node: node, Text: text, Status: resp.StatusCode, Reason: resp.Header.Get(admin.ReasonHeader)}
-	if r.Reason == "" && text == "this node is not the master" {
-		r.Reason = core.ReasonNotMaster.String()
-	}
-	return r
 }
 
 // unreached is the error of a node that wasn't reached.
