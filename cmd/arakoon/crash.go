@@ -22,8 +22,8 @@ func unblockCrashOutput(w io.Writer) io.Writer {
 	// Reopening keeps O_NONBLOCK from other processes that share the descriptor. A socket can't
 	// be reopened, and stays blocking.
 	if loose, err := unix.Open("/proc/self/fd/2", unix.O_WRONLY|unix.O_APPEND|unix.O_NONBLOCK|unix.O_NOCTTY|unix.O_CLOEXEC, 0); err == nil {
-		_ = unix.Dup3(loose, 2, 0) // it can't fail for descriptors that are open
-		_ = unix.Close(loose)      // 2 has it
+		_ = unix.Dup2(loose, 2) // it can't fail for descriptors that are open
+		_ = unix.Close(loose)   // 2 has it
 	}
 	return os.NewFile(uintptr(own), f.Name())
 }

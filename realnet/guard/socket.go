@@ -17,9 +17,12 @@ func Socket(c net.Conn) *net.TCPConn {
 	return tc
 }
 
-// SetUserTimeout ends a connection whose other end has confirmed nothing for that long.
-func SetUserTimeout(c net.Conn, d time.Duration) {
-	setTCPOption(c, unix.TCP_USER_TIMEOUT, int(d.Milliseconds()))
+// RoundTrip is the kernel's estimate of a connection's round-trip time; 0 if it has none.
+func RoundTrip(c net.Conn) (d time.Duration) {
+	if tc := Socket(c); tc != nil {
+		control(tc, func(fd int) { d = roundTrip(fd) })
+	}
+	return d
 }
 
 // unsentBytes bounds what the kernel buffers for a client that doesn't read. By default it buffers

@@ -6,8 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -106,20 +104,8 @@ func (p *Peer) Connected() bool {
 func (p *Peer) RoundTrip() (d time.Duration, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	socket := guard.Socket(p.conn)
-	if socket == nil {
-		return 0, false
-	}
-	raw, err := socket.SyscallConn()
-	if err != nil {
-		return 0, false
-	}
-	err = raw.Control(func(fd uintptr) {
-		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
-			d = time.Duration(info.Rtt) * time.Microsecond
-		}
-	})
-	return d, err == nil && d > 0
+	d = guard.RoundTrip(p.conn)
+	return d, d > 0
 }
 
 // LastRefusal returns why the peer doesn't let this node in; nil if it does, or hasn't said.

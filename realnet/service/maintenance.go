@@ -6,8 +6,6 @@ import (
 	"io"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -199,7 +197,7 @@ func (s *session) watchHangUp(gone func()) (stop func()) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		if raw.Read(hungUp) == nil {
+		if raw.Read(guard.HungUp) == nil {
 			gone()
 		}
 	}()
@@ -208,12 +206,4 @@ func (s *session) watchHangUp(gone func()) (stop func()) {
 		<-ended
 		s.setReadTimeout(0)
 	}
-}
-
-// hungUp reports whether the other side of a socket has been closed, also behind bytes that
-// nobody has read yet.
-func hungUp(fd uintptr) bool {
-	p := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-	n, err := unix.Poll(p, 0)
-	return err == nil && n > 0
 }

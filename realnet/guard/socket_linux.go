@@ -1,0 +1,29 @@
+package guard
+
+import (
+	"net"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// SetUserTimeout ends a connection whose other end has confirmed nothing for that long.
+func SetUserTimeout(c net.Conn, d time.Duration) {
+	setTCPOption(c, unix.TCP_USER_TIMEOUT, int(d.Milliseconds()))
+}
+
+// HungUp reports whether the other side of a socket has been closed, also behind bytes that
+// nobody has read yet.
+func HungUp(fd uintptr) bool {
+	p := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
+	n, err := unix.Poll(p, 0)
+	return err == nil && n > 0
+}
+
+func roundTrip(fd int) time.Duration {
+	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil {
+		return 0
+	}
+	return time.Duration(info.Rtt) * time.Microsecond
+}
