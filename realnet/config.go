@@ -23,6 +23,7 @@ type Config struct {
 	ClusterID string
 	Nodes     peer.Nodes // in any order: the founders; later this node and at least one member
 	Name      string     // of this node; one of Nodes
+	Release   string     // version number of the program, for the metrics
 	// ClusterIncarnation is that of the only cluster that this node may belong to, as its
 	// status shows it; empty: any, or a new one.
 	ClusterIncarnation string

@@ -193,7 +193,7 @@ func (s *Server) startServices(ls *listeners) {
 	s.service = service.New(service.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly,
 		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.Log, Audit: audit,
 		Singleton: s.singleton, Members: func() client.Membership { return s.admin.Membership() }}, s, ls.client)
-	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Name: c.Name,
+	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Name: c.Name, Release: c.Release,
 		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleTurn, Limits: c.Limits, Log: c.Log,
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, Audit: audit}, s, s.peers, s.service)
 	s.service.Start()

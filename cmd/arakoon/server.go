@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/systemd"
+	"github.com/openvstorage/arakoon-go/docs"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
@@ -149,7 +151,7 @@ func (a *app) openNodeLog(n *ini.Node, o *nodeOptions) (*nodeLog, error) {
 // the working directory.
 func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodeLog) (realnet.Config, error) {
 	c := realnet.Config{
-		ClusterID: cfg.ClusterID, ClusterIncarnation: cfg.ClusterIncarnation, Name: n.Name,
+		ClusterID: cfg.ClusterID, ClusterIncarnation: cfg.ClusterIncarnation, Name: n.Name, Release: docs.Version(),
 		LeasePeriod: cfg.LeasePeriod, BootstrapWithout: o.without, ReadOnly: cfg.ReadOnly,
 		Rule: cfg.Rule, Master: cfg.Master, Preferred: cfg.Preferred, StableFor: cfg.StableFor,
 		TLogMaxSize: cfg.TLogMaxSize, TLogMaxEntries: cfg.TLogMaxEntries, Log: log.Logger,
@@ -184,9 +186,11 @@ func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodeLog) (r
 
 // serve waits for the end.
 func (a *app) serve(server *realnet.Server, log *nodeLog, o *nodeOptions, signals <-chan os.Signal) error {
+	stopping := systemd.Announce(server.Status, log.Logger)
 	for {
 		select {
 		case <-server.Done():
+			stopping()
 			err := server.Err()
 			log.fatal("node ends by itself", "reason", err)
 			return fmt.Errorf("node %s going down: %w", o.name, err)
@@ -195,6 +199,7 @@ func (a *app) serve(server *realnet.Server, log *nodeLog, o *nodeOptions, signal
 				go handleSignal(s, log, o) // a file may hang
 				continue
 			}
+			stopping()
 			fmt.Fprintln(a.stdout, "got "+signalName(s))
 			if err := stop(server, signals); err != nil {
 				log.fatal("node did not stop cleanly", "reason", err)

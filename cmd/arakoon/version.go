@@ -7,21 +7,23 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/docs"
 )
 
 func (a *app) versionVerb() *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
 		Short:   "print which build this is",
-		Long:    "Print which build this is: commit, time, machine, compiler and modules.",
+		Long:    "Print which build this is: version, commit, time, machine, compiler and modules.",
 		Example: "  arakoon version",
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if a.isJSON() {
 				commit, built := revision()
-				return a.json(object{"commit": commit, "built": built, "machine": runtime.GOOS + "/" + runtime.GOARCH, "go": runtime.Version()})
+				return a.json(object{"version": docs.Version(), "commit": commit, "built": built, "machine": runtime.GOOS + "/" + runtime.GOARCH, "go": runtime.Version()})
 			}
-			_, err := fmt.Fprint(a.stdout, versionText())
+			_, err := fmt.Fprintf(a.stdout, "version: %s\n%s", docs.Version(), versionText())
 			return err
 		},
 	}

@@ -60,7 +60,7 @@ var ownRules = []ownRule{
 	{"realnet/service", []string{"core", "core/connorder", "core/replica", "kvstore", "kvstore/access", "kvstore/command", "realnet/certs", "realnet/client", "realnet/guard", "realnet/meter", "realnet/tlsport", "realnet/wire"}, "the client port knows its node by an interface, and no other port"},
 	{"realnet/admin", []string{"core", "core/replica", "kvstore", "kvstore/access", "kvstore/command", "kvstore/tree", "realnet/address", "realnet/certs", "realnet/client", "realnet/guard", "realnet/meter", "realnet/peer", "realnet/service", "realnet/tlsport"}, "the admin port reads the other ports, and knows its node by an interface"},
 	{"realnet", []string{"core", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/access", "kvstore/tree", "kvstore/command"}, "host 2 runs production code, never the other host; it makes the cache of the store's pages"},
-	{"cmd", []string{"core", "kvstore", "model", "sim", "realnet"}, "commands put everything together"},
+	{"cmd", []string{"core", "docs", "kvstore", "model", "sim", "realnet"}, "commands put everything together"},
 }
 
 // wholeTrees are folders that may be imported with all that lies below them.
@@ -84,6 +84,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{"cmd", "golang.org/x/sync/errgroup", "a bounded number of hunts at once"},
 	{"cmd", "github.com/anishathalye/porcupine", "histories of real processes are judged too"},
 	{"cmd/arakoon-lab/trial", "go.etcd.io/bbolt", "the baseline of ranges over many keys"},
+	{"docs/deploy/tools", "github.com/google/go-containerregistry", "the container image, in a module of its own"},
 }
 
 // testModules may be used by tests everywhere.

@@ -28,18 +28,15 @@ type metrics struct {
 }
 
 func newMetrics(s *Server) *metrics {
-	m := &metrics{s: s, registry: prometheus.NewRegistry(), started: time.Now(), version: buildLabels()}
+	m := &metrics{s: s, registry: prometheus.NewRegistry(), started: time.Now(), version: buildLabels(s.cfg.Release)}
 	m.registry.MustRegister(m, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
 }
 
 // buildLabels tells the versions of the binary.
-func buildLabels() [3]string {
-	version, commit := "unknown", "unknown"
+func buildLabels(version string) [3]string {
+	commit := "unknown"
 	if b, ok := debug.ReadBuildInfo(); ok {
-		if b.Main.Version != "" {
-			version = b.Main.Version
-		}
 		for _, set := range b.Settings {
 			if set.Key == "vcs.revision" {
 				commit = set.Value

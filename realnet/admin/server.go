@@ -26,6 +26,7 @@ type Config struct {
 	ClusterID          string
 	ClusterIncarnation string // as the file has it; may be empty
 	Name               string // of this node; one of Nodes
+	Release            string // version number of the program
 	Nodes              peer.Nodes
 	ReadOnly           bool
 	LiveWithin         time.Duration // /livez fails if the loop has not turned for so long
