@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/configfile"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -24,7 +26,7 @@ func (a *app) nodeVerb() *cobra.Command {
 		Example: `  arakoon node status
   arakoon node collapse arakoon_1 --leave 2`,
 	}
-	c.AddCommand(a.nodeStatusVerb(), a.nodeHealthVerb(), a.nodeCheckpointVerb(), a.nodeCollapseVerb(), a.nodeBackupVerb())
+	c.AddCommand(a.nodeStatusVerb(), a.nodeHealthVerb(), a.nodeSpareVerb(), a.nodeCheckpointVerb(), a.nodeCollapseVerb(), a.nodeBackupVerb())
 	return c
 }
 
@@ -109,6 +111,45 @@ func (a *app) printHealth(body []byte, err error) error {
 		err = &silentError{fmt.Errorf("not ready: %w", client.ErrUnavailable)}
 	}
 	return err
+}
+
+func (a *app) nodeSpareVerb() *cobra.Command {
+	return &cobra.Command{
+		Use:   "spare [NODE]",
+		Short: "ask whether the cluster can do without a node now",
+		Long: `Ask whether the cluster can do without a node now; without NODE, the one of this machine.
+It can if all other voters vote and have caught up, and if a quorum and a node that may
+become master remain. That is waited for until --timeout; else the exit code is 1.
+Nothing is reserved: ask for one node at a time.`,
+		Example: `  arakoon node spare && systemctl restart arakoon
+  arakoon node spare arakoon_1 --timeout 5m`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.withMembers(cmd.Context(), args, func(ctx context.Context, c *client.Client, cfg *ini.Config) error {
+				name, err := namedOrOwnNode(cfg, args)
+				if err != nil {
+					return err
+				}
+				if err := members.Spare(ctx, c, name, cfg.Master); err != nil {
+					return fmt.Errorf("the cluster can't spare %s: %w", name, err)
+				}
+				return a.printOutcome(nil)
+			})
+		},
+	}
+}
+
+// namedOrOwnNode is the node of the arguments, or else the one that "arakoon server" would run here.
+func namedOrOwnNode(cfg *ini.Config, args []string) (string, error) {
+	if len(args) > 0 {
+		_, err := chosenNodes(cfg, args)
+		return args[0], err
+	}
+	n, err := configfile.OwnNode(cfg)
+	if err != nil {
+		return "", &usageError{fmt.Sprintf("which node is this machine's? Name one of %v", cfg.Names())}
+	}
+	return n.Name, nil
 }
 
 func (a *app) nodeCheckpointVerb() *cobra.Command {
