@@ -15,7 +15,7 @@ PLANTED = -tags planted -overlay $$($(GO) run ./cmd/mutation overlay)
 ifneq ($(TINY),)
 export ARAKOON_TEST_TINY := $(TINY)
 endif
-# TLS=1 lets the clusters of torture, heal, members and golden speak mutual TLS only.
+# TLS=1 lets the clusters of torture, heal, members, attack and golden speak mutual TLS only.
 ifneq ($(TLS),)
 export ARAKOON_TEST_TLS := $(TLS)
 endif
@@ -146,7 +146,7 @@ outside: ## incidents that were reported of other databases: small disks, unplug
 	@cd cmd/arakoon-lab/outside && ../../../bin/outside $(OUTSIDE)
 
 .PHONY: attack attack-planted
-attack: ## hostile clients and peers: the other clients must not notice (ATTACK="--only NAME")
+attack: ## hostile clients and peers: the other clients must not notice (ATTACK="--only NAME" TLS=1)
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
 	@bin/arakoon-lab attack $(ATTACK)
 
@@ -286,7 +286,7 @@ status: ## runs targets and writes their last lines into docs/status.md (WHAT='d
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
 NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
-	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade heal members tls attack attack-planted outside bigstore catchup handover steady sites fuzz
+	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade heal members tls attack "attack TLS=1" attack-planted outside bigstore catchup handover steady sites fuzz
 
 .PHONY: ci
 ci: ## what continuous integration runs

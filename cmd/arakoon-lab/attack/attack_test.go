@@ -15,7 +15,7 @@ func TestEveryAttackSaysWhatItDoes(t *testing.T) {
 		seen[a.name] = true
 		require.NotEmpty(t, a.does, a.name)
 		require.NotEmpty(t, a.breaks, a.name)
-		require.NotEqual(t, a.play == nil, a.open == "", "%s is either played or open", a.name)
+		require.NotNil(t, a.play, a.name)
 	}
 }
 

@@ -16,12 +16,22 @@ type attack struct {
 	// play attacks until ctx ends, or until it has done everything. What it was told or
 	// could do though it must not is its error.
 	play func(ctx context.Context, s *stage) error
-	// open says why a cluster can't stand it yet. It isn't played.
+	// open says why a cluster in clear text can't stand it. There it is played only as a control.
 	open string
+	// tlsOnly leaves it out of the list in clear text.
+	tlsOnly bool
 }
 
 // usualLength is more than two lease periods: a client that is shut out for one is noticed.
 const usualLength = 5 * time.Second
+
+// withHandshakes is the length of an attack that takes thousands of slots: under TLS that takes longer.
+func withHandshakes(length time.Duration) time.Duration {
+	if underTLS() {
+		return length + usualLength
+	}
+	return length
+}
 
 var attacks = []attack{
 	{name: "nobody", play: greetings,
@@ -90,11 +100,12 @@ var attacks = []attack{
 	{name: "announced-addresses", play: announcedAddresses,
 		does:   "a stranger announces its own address for each node, with that node's disk or a new one, and for new names, while a node restarts",
 		breaks: "the nodes talk to the stranger and not to each other, and tell it the identities"},
-	{name: "announced-for-the-dead", open: "without TLS nothing tells it from the machine that replaces that node: keep the ports in a network that you trust",
-		does:   "the same for a member that has been down for a lease period",
+	{name: "announced-for-the-dead", play: announcedForTheDead, length: 13 * time.Second,
+		open:   "without TLS nothing tells it from the machine that replaces that node. Next: arakoon tls init",
+		does:   "the same for a member that has been down for a lease period, by a stranger that also listens at its address, with every certificate but that node's",
 		breaks: "the stranger learns the identities and the data, and gets that node's vote"},
 	{name: "last-ballot", play: lastBallot,
-		does:   "somebody who has a dead node's address learns the identities, and proposes as that node in the last ballot there is",
+		does:   "somebody who has a dead node's address (under TLS: and its key) learns the identities, and proposes as that node in the last ballot there is",
 		breaks: "there is never a master again"},
 	{name: "long-lease", play: longLease,
 		does:   "the same stranger asks for a lease of an hour, in the last ballot and in the next one",
@@ -102,19 +113,20 @@ var attacks = []attack{
 	{name: "greedy-peer", play: greedyPeer,
 		does:   "the same stranger asks for the whole log and the whole store, over and over, and reads no answer",
 		breaks: "the nodes keep what they have for it in memory, or do nothing else"},
-	{name: "forged-value", open: "only TLS can show who speaks, and there is none yet: keep the ports in a network that you trust",
-		does:   "the same stranger declares a value chosen that nobody proposed",
+	{name: "forged-value", play: forgedValue,
+		open:   "only TLS can show which node speaks. Next: arakoon tls init",
+		does:   "a stranger that knows the identities declares a value chosen that nobody proposed, as a dead node, with every certificate but that node's",
 		breaks: "the nodes apply it"},
-	{name: "idle-clients", play: idleClients,
+	{name: "idle-clients", play: idleClients, length: withHandshakes(usualLength),
 		does:   "1,500 connections to each client port say which cluster they want, and then nothing",
 		breaks: "nobody else gets a place"},
-	{name: "idle-machines", play: idleMachines,
+	{name: "idle-machines", play: idleMachines, length: withHandshakes(usualLength),
 		does:   "the same from 500 addresses, each of which holds as few as an honest client",
 		breaks: "honest clients lose their places, or get none"},
-	{name: "busy-clients", play: busyClients, length: 8 * time.Second,
+	{name: "busy-clients", play: busyClients, length: withHandshakes(8 * time.Second),
 		does:   "as many, each with an order under way: a checkpoint, then a backup",
 		breaks: "a connection that waits for an order is taken for busy, and keeps its place"},
-	{name: "silent-connections", play: silentConnections, length: 8 * time.Second,
+	{name: "silent-connections", play: silentConnections, length: withHandshakes(8 * time.Second),
 		does:   "1,500 connections to each port of each node say nothing at all, or begin a request and never end it",
 		breaks: "nobody else gets a place, operators neither"},
 	{name: "endless-polls", play: endlessPolls,
@@ -126,6 +138,34 @@ var attacks = []attack{
 	{name: "noise-with-names", play: noiseWithNames,
 		does:   "hellos with a new name each time, prologues with a new cluster each time, requests that aren't any",
 		breaks: "as noise-for-peers: each gives the log a line that it hasn't had"},
+	{name: "curious-stranger", tlsOnly: true, begin: withRelays, play: curiousStranger,
+		open:   "in clear text everybody on the way reads along. Next: arakoon tls init",
+		does:   "a stranger without a valid certificate asks all ports in every way, listens at a dead node's addresses, and records what clients and nodes send",
+		breaks: "it learns the cluster's id and incarnation, keys and values"},
+	{name: "endless-handshakes", tlsOnly: true, play: flood(fullHandshakes, 0), length: floodLength,
+		does:   "a stranger at the clients' own address makes handshakes without a certificate at every port, without end, while a node restarts",
+		breaks: "handshakes take all processors, and newcomers wait behind them"},
+	{name: "endless-handshakes-spread", tlsOnly: true, play: flood(fullHandshakes, 500), length: floodLength,
+		does:   "the same from 500 other addresses",
+		breaks: "as endless-handshakes"},
+	{name: "client-hellos", tlsOnly: true, play: flood(clientHellos, 0), length: floodLength,
+		does:   "500 connections to every port, from the clients' own address, send a recorded ClientHello and then nothing, while a node restarts",
+		breaks: "the node computes for each and the stranger for none, and newcomers lose their slots"},
+	{name: "client-hellos-spread", tlsOnly: true, play: flood(clientHellos, 500), length: floodLength,
+		does:   "the same from 500 other addresses",
+		breaks: "as client-hellos"},
+	{name: "no-handshakes", tlsOnly: true, play: flood(silence, 0), length: floodLength,
+		does:   "500 connections to every port, from the clients' own address, never begin a handshake, while a node restarts",
+		breaks: "they hold all slots for handshakes"},
+	{name: "no-handshakes-spread", tlsOnly: true, play: flood(silence, 500), length: floodLength,
+		does:   "the same from 500 other addresses",
+		breaks: "as no-handshakes"},
+	{name: "costly-chains", tlsOnly: true, play: flood(costlyChains, 0), length: floodLength,
+		does:   "a stranger at the clients' own address shows every port chains of P-521 certificates that all sign each other, short ones and ones of 200 KiB, while a node restarts",
+		breaks: "a node checks 100 signatures for each, and newcomers wait behind them"},
+	{name: "costly-chains-spread", tlsOnly: true, play: flood(costlyChains, 500), length: floodLength,
+		does:   "the same from 500 other addresses",
+		breaks: "as costly-chains"},
 }
 
 // nothing is what an attack does that harms while the nodes begin.

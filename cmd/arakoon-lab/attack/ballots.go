@@ -2,7 +2,6 @@ package attack
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"slices"
 	"sync"
@@ -11,32 +10,19 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Attacks by somebody who has taken the address of a dead node.
+// Attacks by somebody who has taken the address of a dead node, and under TLS its key too.
 
 // impersonate kills a follower, learns at its address what its peers tell it, and says
 // messages to each of them as that node, again and again if every is not 0. The node stays
 // down.
 func (s *stage) impersonate(ctx context.Context, every time.Duration, messages func(t *secrets, self core.MemberID) []core.Message) error {
-	followers, err := s.followers(ctx)
+	thief, told, err := s.overhearFollower(ctx)
 	if err != nil {
 		return err
 	}
-	dead := followers[0]
-	if err := s.kill(dead); err != nil {
-		return err
-	}
-	told, err := s.eavesdrop(ctx, dead)
-	if err != nil {
-		return fmt.Errorf("nothing was learnt at the address of %s: %w", dead, err)
-	}
-	self := told.genesis.Voters[s.seat(dead)]
 	var wg sync.WaitGroup
-	for _, to := range told.genesis.Voters {
-		if to.Seat == self.Seat {
-			continue
-		}
-		e := core.Envelope{From: self.Seat, To: to.Seat, Cluster: told.genesis.Cluster, FromInc: self.Incarnation, ToInc: to.Incarnation}
-		wg.Go(func() { s.repeat(ctx, every, dead, to.Name, e, messages(told, self.Member)) })
+	for to, e := range told.envelopes() {
+		wg.Go(func() { thief.repeat(ctx, every, told.self.Name, to, e, messages(told, told.self.Member)) })
 	}
 	wg.Wait()
 	return nil

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -15,15 +17,21 @@ import (
 const dialTimeout = 2 * time.Second
 
 // dial connects to a port; the connection closes when ctx ends.
-func dial(ctx context.Context, address string) (net.Conn, error) { return dialFrom(ctx, nil, address) }
+func (s *stage) dial(ctx context.Context, address string) (net.Conn, error) {
+	return s.dialFrom(ctx, nil, address)
+}
 
 // dialFrom does so from one of this machine's addresses; nil: from any.
-func dialFrom(ctx context.Context, from net.IP, address string) (net.Conn, error) {
+func (s *stage) dialFrom(ctx context.Context, from net.IP, address string) (net.Conn, error) {
 	d := net.Dialer{Timeout: dialTimeout}
 	if from != nil {
 		d.LocalAddr = &net.TCPAddr{IP: from}
 	}
-	conn, err := d.DialContext(ctx, "tcp", address)
+	if s.handshakes != nil {
+		s.handshakes <- struct{}{}
+		defer func() { <-s.handshakes }()
+	}
+	conn, err := certs.Dialer{TLS: s.tls, Connect: d.DialContext}.Dial(ctx, "", address)
 	if err == nil {
 		context.AfterFunc(ctx, func() { _ = conn.Close() })
 	}
@@ -37,7 +45,7 @@ type stranger struct {
 }
 
 func (s *stage) dialClient(ctx context.Context, node string) (*stranger, error) {
-	conn, err := dial(ctx, s.c.Address(node))
+	conn, err := s.dial(ctx, s.c.Address(node))
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +70,7 @@ func (c *stranger) ask(u command.Update) error {
 // deaf makes a connection whose client reads nothing, and whose system buffers little
 // for it.
 func deaf(conn net.Conn) {
-	if tcp, ok := conn.(*net.TCPConn); ok {
+	if tcp := guard.Socket(conn); tcp != nil {
 		_ = tcp.SetReadBuffer(4 << 10) // more only makes the attack weaker
 	}
 }

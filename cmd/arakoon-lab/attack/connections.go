@@ -2,10 +2,12 @@ package attack
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -22,6 +24,7 @@ type holding struct {
 	connections int
 	machines    int // how many addresses they come from; 0: the one that the bystanders have
 	words       []byte
+	perSecond   int // how many are made at most; 0: 2,000
 }
 
 // hold keeps them open, to one port, until ctx ends.
@@ -38,8 +41,8 @@ func (s *stage) hold(ctx context.Context, address string, h holding) {
 					return
 				}
 				// The attack shares the processors with the nodes: more at a time would show only that.
-				time.Sleep(10 * time.Millisecond)
-				conn, err := dialFrom(ctx, h.machine(n), address)
+				time.Sleep(dialers * time.Second / time.Duration(cmp.Or(h.perSecond, 2000)))
+				conn, err := s.dialFrom(ctx, h.machine(n), address)
 				if err != nil {
 					<-places
 					continue
@@ -91,10 +94,23 @@ func (s *stage) peerPorts() (addresses []string) {
 }
 
 func (s *stage) adminPorts() (addresses []string) {
-	for _, n := range s.c.Config().Nodes {
-		addresses = append(addresses, net.JoinHostPort(n.AdminHost(), strconv.Itoa(n.AdminPort)))
+	for _, name := range s.c.Names() {
+		addresses = append(addresses, s.adminAddress(name))
 	}
 	return addresses
+}
+
+func (s *stage) adminAddress(name string) string {
+	n := s.c.Config().Node(name)
+	return net.JoinHostPort(n.AdminHost(), strconv.Itoa(n.AdminPort))
+}
+
+func (s *stage) portsOf(name string) []string {
+	return []string{s.c.Address(name), s.peerAddress(name), s.adminAddress(name)}
+}
+
+func (s *stage) allPorts() []string {
+	return slices.Concat(s.clientPorts(), s.peerPorts(), s.adminPorts())
 }
 
 func idleClients(ctx context.Context, s *stage) error {
@@ -138,7 +154,7 @@ func slowRequests(ctx context.Context, s *stage) error {
 // when the node has closed it.
 func (s *stage) trickle(ctx context.Context, address string, request []byte, piece int) {
 	for ctx.Err() == nil {
-		conn, err := dial(ctx, address)
+		conn, err := s.dial(ctx, address)
 		if err == nil {
 			s.hit(1)
 		}
@@ -161,8 +177,9 @@ func endlessPolls(ctx context.Context, s *stage) error {
 		wg.Go(func() { s.hold(ctx, a, holding{connections: 30, words: polls}) })
 		for range 30 {
 			wg.Go(func() {
-				if conn, err := dial(ctx, a); err == nil {
+				if conn, err := s.dial(ctx, a); err == nil {
 					deaf(conn)
+					s.hit(1)
 					_, _ = conn.Write(polls)
 					<-ctx.Done()
 				}

@@ -4,6 +4,10 @@
 //	arakoon-lab attack                        all of them, one after the other, each on a new cluster
 //	arakoon-lab attack --only idle-clients    one, or several with commas
 //	arakoon-lab attack --list                 what each does, and what it would break
+//	arakoon-lab attack --control --only NAME  one that only TLS stops, in clear text: it must be red
+//
+// With ARAKOON_TEST_TLS set (make attack TLS=1) the clusters are locked as "arakoon tls init" does it. An
+// attacker then has a user's valid certificate, at every port, unless its attack says otherwise.
 //
 // Each attack prints one line:
 //
@@ -22,9 +26,9 @@
 // equal digests and everything that was acknowledged.
 //
 // Where to read: attacks.go is the table; the attacks are in a file per kind (answers,
-// work, orders, connections, noise, identities, addresses, ballots). client.go and peer.go speak
-// the protocols for them. stage.go has the cluster of one attack, bystanders.go the
-// well-behaved clients.
+// work, orders, connections, noise, identities, addresses, ballots, impostors, curious, floods).
+// client.go, peer.go and listen.go speak the protocols for them, credentials.go has their
+// certificates. stage.go has the cluster of one attack, bystanders.go the well-behaved clients.
 //
 // All nodes end with the command, however it ends, and it ends by itself.
 package attack

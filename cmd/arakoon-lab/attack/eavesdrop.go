@@ -2,6 +2,7 @@ package attack
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"sync"
 	"time"
@@ -14,8 +15,6 @@ import (
 // eavesdropper listens at the address of a node that is dead, and learns what its peers
 // tell it.
 type eavesdropper struct {
-	s *stage
-
 	mu   sync.Mutex
 	told secrets
 	all  chan struct{} // closed when nothing is missing
@@ -26,31 +25,47 @@ type secrets struct {
 	genesis *core.Genesis // with the identities of all nodes
 	ballot  core.Ballot   // of the master
 	commit  core.Instance
+	self    core.Voter // the dead node
+}
+
+// envelopes has the dead node's envelope for each of its peers, by name.
+func (t *secrets) envelopes() map[string]core.Envelope {
+	all := map[string]core.Envelope{}
+	for _, to := range t.genesis.Voters {
+		if to.Seat != t.self.Seat {
+			all[to.Name] = core.Envelope{From: t.self.Seat, To: to.Seat, Cluster: t.genesis.Cluster, FromInc: t.self.Incarnation, ToInc: to.Incarnation}
+		}
+	}
+	return all
+}
+
+// overhearFollower kills a follower and eavesdrops at its address, as an attacker that has its key.
+func (s *stage) overhearFollower(ctx context.Context) (thief *stage, told *secrets, err error) {
+	dead, err := s.killFollower(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if thief, err = s.holding(dead); err != nil {
+		return nil, nil, err
+	}
+	if told, err = thief.eavesdrop(ctx, dead); err != nil {
+		return nil, nil, fmt.Errorf("nothing was learnt at the address of %s: %w", dead, err)
+	}
+	told.self = told.genesis.Voters[s.seat(dead)]
+	return thief, told, nil
 }
 
 // eavesdrop asks the other nodes who they are, as the dead one, and returns when their
 // answers and the master's heartbeats have told everything.
 func (s *stage) eavesdrop(ctx context.Context, dead string) (*secrets, error) {
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", s.peerAddress(dead))
+	e := &eavesdropper{all: make(chan struct{})}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stop, err := s.listen(ctx, s.peerAddress(dead), e.listen)
 	if err != nil {
 		return nil, err
 	}
-	e := &eavesdropper{s: s, all: make(chan struct{})}
-	ctx, stop := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	defer wg.Wait()
 	defer stop()
-	defer func() { _ = l.Close() }()
-	wg.Go(func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
-			}
-			context.AfterFunc(ctx, func() { _ = conn.Close() })
-			wg.Go(func() { e.listen(conn) })
-		}
-	})
 	for {
 		for _, to := range s.c.Names() {
 			if conn, _, err := s.greet(ctx, dead, to); err == nil { // not the dead one

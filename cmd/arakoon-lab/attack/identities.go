@@ -58,12 +58,8 @@ func (s *stage) forgeGenesis(ctx context.Context, to string) {
 
 // forgedGenesisReplaced does it to a node that comes back with an empty disk.
 func forgedGenesisReplaced(ctx context.Context, s *stage) error {
-	followers, err := s.followers(ctx)
+	name, err := s.killFollower(ctx)
 	if err != nil {
-		return err
-	}
-	name := followers[0]
-	if err := s.kill(name); err != nil {
 		return err
 	}
 	home := s.c.Config().Node(name).Home

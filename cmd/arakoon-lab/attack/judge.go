@@ -50,7 +50,7 @@ func (a *attack) run(ctx context.Context, o *run) (*result, error) {
 	r := &result{dir: filepath.Join(o.Dir, a.name)}
 	ctx, cancel := context.WithTimeout(ctx, longestAttack)
 	defer cancel()
-	s, err := openStage(o, a.name)
+	s, err := openStage(&o.Lab, a.name)
 	if err != nil {
 		return r, err
 	}
@@ -193,5 +193,16 @@ func (r *result) print(a *attack) {
 	for _, f := range r.found {
 		fmt.Printf("    * %s\n", strings.ReplaceAll(f, "\n", "\n      "))
 	}
-	fmt.Printf("    logs: %s\n    again: make attack ATTACK=\"--only %s\"\n", r.dir, a.name)
+	fmt.Printf("    logs: %s\n    again: %s\n", r.dir, a.command())
+}
+
+// command plays the attack again.
+func (a *attack) command() string {
+	switch {
+	case underTLS():
+		return fmt.Sprintf(`make attack TLS=1 ATTACK="--only %s"`, a.name)
+	case a.open != "":
+		return fmt.Sprintf(`make attack ATTACK="--control --only %s"`, a.name)
+	}
+	return fmt.Sprintf(`make attack ATTACK="--only %s"`, a.name)
 }

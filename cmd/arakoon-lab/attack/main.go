@@ -15,8 +15,9 @@ import (
 // run is a run of some attacks.
 type run struct {
 	lab.Lab
-	keep  bool // all files, also those of attacks that were held
-	limit time.Duration
+	keep    bool // all files, also those of attacks that were held
+	control bool // attacks that are open in clear text are played there too
+	limit   time.Duration
 }
 
 // Run is the verb.
@@ -24,7 +25,8 @@ func Run(ctx context.Context, args []string) error {
 	var r run
 	f := flag.NewFlagSet("attack", flag.ContinueOnError)
 	r.Flags(f)
-	f.DurationVar(&r.limit, "limit", 4*time.Minute, "after this time no further attack begins")
+	f.DurationVar(&r.limit, "limit", 10*time.Minute, "after this time no further attack begins")
+	f.BoolVar(&r.control, "control", false, "play in clear text also the attacks that only TLS stops: they must be red")
 	only := f.String("only", "", "`names` of the attacks to play, with commas between; empty: all")
 	list := f.Bool("list", false, "print what each attack does, and play none")
 	if err := lab.Parse(f, args); err != nil {
@@ -47,7 +49,7 @@ func Run(ctx context.Context, args []string) error {
 // choose finds the attacks by name.
 func choose(names string) ([]attack, error) {
 	if names == "" {
-		return attacks, nil
+		return slices.DeleteFunc(slices.Clone(attacks), func(a attack) bool { return a.tlsOnly && !underTLS() }), nil
 	}
 	var chosen []attack
 	for name := range strings.SplitSeq(names, ",") {
@@ -64,7 +66,7 @@ func describe(chosen []attack) {
 	for _, a := range chosen {
 		fmt.Printf("%s\n    %s\n    without bounds: %s\n", a.name, a.does, a.breaks)
 		if a.open != "" {
-			fmt.Printf("    not played: %s\n", a.open)
+			fmt.Printf("    not played in clear text: %s\n", a.open)
 		}
 	}
 }
@@ -75,7 +77,7 @@ func (r *run) all(ctx context.Context, chosen []attack) error {
 	played, red := 0, 0
 	for _, a := range chosen {
 		switch {
-		case a.open != "":
+		case a.open != "" && !underTLS() && !r.control:
 			fmt.Printf("attack=%s verdict=open\n    %s\n", a.name, a.open)
 			continue
 		case time.Now().After(end):

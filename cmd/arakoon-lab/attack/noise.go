@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
@@ -23,7 +22,7 @@ func (s *stage) noise(ctx context.Context, address string, next func(rng *rand.R
 		wg.Go(func() {
 			rng := rand.New(rand.NewPCG(1, uint64(w)))
 			for n := w; ctx.Err() == nil; n += clients {
-				conn, err := dial(ctx, address)
+				conn, err := s.dial(ctx, address)
 				if err != nil {
 					time.Sleep(10 * time.Millisecond)
 					continue
@@ -41,8 +40,8 @@ func (s *stage) noise(ctx context.Context, address string, next func(rng *rand.R
 
 // greetings is no attack: a stranger looks in once at each port.
 func greetings(ctx context.Context, s *stage) error {
-	for _, a := range slices.Concat(s.clientPorts(), s.peerPorts(), s.adminPorts()) {
-		conn, err := dial(ctx, a)
+	for _, a := range s.allPorts() {
+		conn, err := s.dial(ctx, a)
 		if err != nil {
 			return err
 		}

@@ -71,7 +71,7 @@ func (s *stage) introduce(ctx context.Context, from, to string, id handshake.Ide
 
 // say sends a hello and returns the answer to it.
 func (s *stage) say(ctx context.Context, to string, hello []byte) (conn net.Conn, answer []byte, err error) {
-	if conn, err = dial(ctx, s.peerAddress(to)); err != nil {
+	if conn, err = s.dial(ctx, s.peerAddress(to)); err != nil {
 		return nil, nil, err
 	}
 	s.hit(1)
@@ -88,12 +88,16 @@ func (s *stage) say(ctx context.Context, to string, hello []byte) (conn net.Conn
 
 // send writes messages in one frame.
 func send(conn net.Conn, envelopes ...core.Envelope) error {
+	_, err := conn.Write(framed(envelopes...))
+	return err
+}
+
+func framed(envelopes ...core.Envelope) []byte {
 	b := frame.Begin(nil, core.Version)
 	for _, e := range envelopes {
 		e.Version = core.Version
 		b = frame.AppendEnvelope(b, &e)
 	}
 	frame.End(b, 0)
-	_, err := conn.Write(b)
-	return err
+	return b
 }

@@ -2,15 +2,19 @@ package attack
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/lab"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/tlssetup"
 )
 
 // What a cluster under attack has.
@@ -24,25 +28,36 @@ const (
 	longestAttack = time.Minute
 )
 
-// stage is a cluster for one attack.
+// stage is a cluster for one attack, as one attacker sees it.
 type stage struct {
-	c  *cluster.Cluster
-	id string // of the cluster
+	c          *cluster.Cluster
+	id         string        // of the cluster
+	tls        *tls.Config   // with which the attacker connects and listens; nil: clear text
+	handshakes chan struct{} // bounds how many of its handshakes are under way; nil: nothing does
+	*progress
+}
 
+// progress is what all attackers of a stage share.
+type progress struct {
 	identities sync.Map // by name: what nodes say of themselves in a handshake
+	recorded   recording
 
 	mu   sync.Mutex
 	down map[string]bool // nodes that the attack itself has stopped, until they answer again
 	sent int             // connections and requests of the attack that reached a node
 }
 
-func openStage(o *run, name string) (*stage, error) {
+// underTLS reports whether the clusters are locked as "arakoon tls init" does it.
+func underTLS() bool { return os.Getenv(cluster.TLSEnv) != "" }
+
+func openStage(o *lab.Lab, name string) (*stage, error) {
 	c, err := o.Open(name, cluster.Options{Lease: lease, Memory: addresses,
 		Settings: []cluster.Setting{{Key: "store_cache", Value: fmt.Sprint(cache)}}})
 	if err != nil {
 		return nil, err
 	}
-	return &stage{c: c, id: c.Config().ClusterID, down: map[string]bool{}}, nil
+	s := &stage{c: c, id: c.Config().ClusterID, progress: &progress{down: map[string]bool{}}}
+	return s.holding(tlssetup.FirstUser)
 }
 
 // kill ends a node by SIGKILL: from now on nobody expects it to serve.
@@ -94,25 +109,31 @@ func (s *stage) hits() int {
 // followers waits for a master, and returns the other nodes.
 func (s *stage) followers(ctx context.Context) (followers []string, err error) {
 	master, err := s.c.WaitMaster(ctx)
-	for _, name := range s.c.Names() {
-		if name != master {
-			followers = append(followers, name)
-		}
-	}
-	return followers, err
+	return s.peersOf(master), err
 }
 
-// restartFollower kills a node that isn't the master, and starts it again after a while.
-func (s *stage) restartFollower(ctx context.Context, after time.Duration) error {
+// peersOf lists all nodes but one.
+func (s *stage) peersOf(name string) []string {
+	return slices.DeleteFunc(s.c.Names(), func(n string) bool { return n == name })
+}
+
+// killFollower kills a node that isn't the master.
+func (s *stage) killFollower(ctx context.Context) (name string, err error) {
 	followers, err := s.followers(ctx)
+	if err != nil {
+		return "", err
+	}
+	return followers[0], s.kill(followers[0])
+}
+
+// restartFollower does so, and starts it again after a while.
+func (s *stage) restartFollower(ctx context.Context, after time.Duration) error {
+	name, err := s.killFollower(ctx)
 	if err != nil {
 		return err
 	}
-	if err := s.kill(followers[0]); err != nil {
-		return err
-	}
 	time.Sleep(after)
-	return s.c.Start(followers[0])
+	return s.c.Start(name)
 }
 
 // keepText removes everything but texts from the folder: the logs of a red attack stay.
