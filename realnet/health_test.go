@@ -34,12 +34,6 @@ func TestHealth_TellsWhatANodeCanDo(t *testing.T) {
 	require.Equal(t, http.StatusOK, code)
 	require.Equal(t, "[+]local_store ok\n[+]digest ok\n[+]version ok\n[+]lag ok\n[+]vote ok\n[+]linearizable_read ok\n[+]clients ok\n[+]disk ok\nok\n", body)
 
-	code, body = nettest.HTTPGet(t, s.AdminAddr(), "/")
-	require.Equal(t, http.StatusOK, code)
-	for _, part := range []string{"<title>n0 ", "linearizable read <span class=\"good\">ok</span>", "connected to", "</html>"} {
-		require.Contains(t, body, part)
-	}
-
 	tr.stop(1)
 	tr.stop(2)
 	nettest.Eventually(t, "no master", func() bool {

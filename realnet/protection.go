@@ -96,11 +96,20 @@ func (p *protection) peerDialer() certs.Dialer {
 	return certs.Dialer{TLS: p.files.ClientConfig(p.cfg.TLS.Protocol.Modern(), false), Optional: p.cfg.TLS.Optional}
 }
 
+// clientDialer is how this node connects to the client ports of others.
+func (p *protection) clientDialer() certs.Dialer {
+	if !p.cfg.TLS.Service {
+		return certs.Dialer{}
+	}
+	return p.peerDialer()
+}
+
 // adminRules says for what the admin port wants an identity while the cluster has no users.
 func (p *protection) adminRules() admin.Rules {
 	t := &p.cfg.TLS
 	encrypted := t.Admin && !t.Optional
-	return admin.Rules{Encrypted: encrypted, PagesNeedIdentity: encrypted && t.ValidateService, OrdersNeedIdentity: (t.Admin || t.Service) && !t.Optional}
+	return admin.Rules{Encrypted: encrypted, PagesNeedIdentity: encrypted && t.ValidateService, OrdersNeedIdentity: (t.Admin || t.Service) && !t.Optional,
+		KeysNeedIdentity: t.ValidateService && !t.Optional}
 }
 
 // inspectFiles takes changed files, and notes what is wrong with the certificate.

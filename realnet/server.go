@@ -195,6 +195,7 @@ func (s *Server) startServices(ls *listeners) {
 		Singleton: s.singleton, Members: func() client.Membership { return s.admin.Membership() }}, s, ls.client)
 	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Name: c.Name, Release: c.Release,
 		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleTurn, Limits: c.Limits, Log: c.Log,
+		LeasePeriod: c.LeasePeriod, Dialer: s.protection.clientDialer(),
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, Audit: audit}, s, s.peers, s.service)
 	s.service.Start()
 	if len(ls.admin) > 0 {

@@ -147,7 +147,7 @@ const anOrder = "/handover?to=n9"
 func TestAdminPort_WithoutUsers(t *testing.T) {
 	l := newLocked(t, 1, mutual)
 	alice := l.tlsOf("alice")
-	for _, path := range []string{"/", "/statusz", "/metrics", "/debug/pprof/heap", anOrder, "/readyz?verbose"} {
+	for _, path := range []string{"/", "/keys", "/statusz", "/metrics", "/debug/pprof/heap", anOrder, "/readyz?verbose"} {
 		code, body := l.https(t, nil, request{path: path})
 		require.True(t, code == http.StatusUnauthorized || path == "/readyz?verbose", "%s: %d", path, code)
 		require.NotRegexp(t, `ricky|\[.\]`, body, path)

@@ -20,6 +20,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/attack"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/golden"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/lab"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/pictures"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/quickbench"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/torture"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/trial"
@@ -35,6 +36,7 @@ var verbs = []verb{
 	{"golden", "the OCaml Arakoon's recorded traffic, answered byte for byte", golden.Run},
 	{"heal", "disks lost under load, one after the other: each node votes again by itself", torture.Heal},
 	{"members", "machines added, removed and replaced under load: no update refused", torture.Members},
+	{"pictures", "the status page in Chromium while things go wrong; writes its pictures", pictures.Run},
 	{"quickbench", "updates and reads per second, beside an echo of the same frames", quickbench.Run},
 	{"tls", "each mistake of TLS in words; certificates rolled and TLS switched on under load", torture.TLS},
 	{"torture", "nodes killed, stopped or replaced under load: nothing lost, nothing stale", torture.Run},

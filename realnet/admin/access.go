@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/admin/keylist"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/service"
 	"github.com/openvstorage/arakoon-go/realnet/tlsport"
@@ -21,6 +22,7 @@ type Rules struct {
 	Encrypted          bool // the port speaks TLS only
 	PagesNeedIdentity  bool
 	OrdersNeedIdentity bool
+	KeysNeedIdentity   bool // the client port requires a certificate
 }
 
 // TLSRefusal is what an admin port that speaks TLS answers to clear text.
@@ -83,6 +85,22 @@ func (s *Server) page(do http.HandlerFunc) http.HandlerFunc {
 		}
 		do(w, r)
 	}
+}
+
+// mayRead returns the name in which the caller reads keys, or why it could not at the client port. Its
+// roles are checked with each query.
+func (s *Server) mayRead(r *http.Request) (user string, err error) {
+	if err := s.checkSite(r); err != nil {
+		return command.Anonymous, err
+	}
+	user, err = s.identify(r)
+	if err == nil || errors.Is(err, errUnknownToken) || s.cfg.Rules.KeysNeedIdentity {
+		return user, err
+	}
+	if policy := s.backend.Policy(); policy.Open() || len(keylist.Prefixes(policy, user)) > 0 {
+		return user, nil
+	}
+	return user, err
 }
 
 // mayOrder returns the caller's name, and why it may give no orders; nil if it may.
@@ -149,7 +167,12 @@ func deny(w http.ResponseWriter, err error) {
 	} else if errors.Is(err, errForeignSite) {
 		http.Error(w, err.Error(), http.StatusForbidden)
 	} else {
-		w.Header().Set("WWW-Authenticate", `Basic realm="the password is a token"`)
+		askForToken(w)
 		http.Error(w, err.Error(), http.StatusUnauthorized)
 	}
+}
+
+// askForToken makes a browser that gets a 401 ask for a password.
+func askForToken(w http.ResponseWriter) {
+	w.Header().Set("WWW-Authenticate", `Basic realm="the password is a token"`)
 }

@@ -2,20 +2,27 @@
 // the types of its answers, and the log lines about changes of status.
 //
 //	Backend: Status, Vitals --+
-//	peer.Transport -----------+--> Server --> GET /, /statusz, /livez, /readyz, /metrics
+//	peer.Transport -----------+--> Server --> GET /, /keys, /statusz, /livez, /readyz, /metrics
 //	service.Service ----------+
 //	Controller <------------------ Server <-- POST /handover, /locality, /members
 //
 // Pages are built from what the node has published, so they work while its loop hangs. Only the full
-// /statusz may wait for the loop, to get a view of the state.
+// /statusz and /keys may wait for the loop, to get a view of the state.
+//
+// The page for people shows the whole cluster. Other nodes' admin ports may be open to their own machines
+// only, so it asks their client ports for the members, and each answer has that node's health. It has no
+// scripts: package diagnosis says what is wrong, package curve draws the last half hour, and package
+// keylist reads keys.
 //
 // # Reading order
 //
 //	backend, server, listener   the node, the routes, the connections
-//	access                      which callers may see pages and give orders
+//	access                      which callers may see pages, read keys and give orders
 //	orders                      the POST requests
-//	statuspage, status, html    the JSON types; how they are filled; the page for people (status.html)
+//	statuspage, status          the JSON types; how they are filled
 //	members, votes              the members, and how many more failures the cluster tolerates
 //	health, metrics             /livez and /readyz; /metrics
+//	report, survey              what this node tells others of its health; asking them for theirs
+//	index, cards, keys, html    the pages for people, and their templates (folder pages)
 //	changelog                   log lines about masters, votes and members
 package admin

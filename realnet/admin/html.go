@@ -1,54 +1,47 @@
 package admin
 
 import (
-	_ "embed"
+	"bytes"
+	"embed"
 	"fmt"
 	"html/template"
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
+	"github.com/openvstorage/arakoon-go/realnet/admin/keylist"
 )
 
-//go:embed status.html
-var statusText string
+//go:embed pages
+var pageFiles embed.FS
 
-// statusHTML is the page for people: complete in itself, it loads nothing.
-var statusHTML = template.Must(template.New("status").Funcs(template.FuncMap{
-	"words": func(s string) string { return strings.ReplaceAll(s, "_", " ") },
-	"up":    func(seconds int64) string { return (time.Duration(seconds) * time.Second).String() },
-	"eta": func(seconds float64) string {
-		return time.Duration(seconds * float64(time.Second)).Round(time.Second).String()
-	},
-	"mib":  func(bytes int64) string { return fmt.Sprintf("%d MiB", bytes>>20) },
-	"mibu": func(bytes uint64) string { return fmt.Sprintf("%d MiB", bytes>>20) },
-	"sorted": func(m map[string]uint64) []namedCount {
-		var list []namedCount
-		for _, name := range slices.Sorted(maps.Keys(m)) {
-			list = append(list, namedCount{name, m[name]})
-		}
-		return list
-	},
-}).Parse(statusText))
+// templates are the pages for people. Each is complete in itself: it loads nothing, and has no script.
+var templates = template.Must(template.New("").Funcs(template.FuncMap{
+	"words":     func(s string) string { return strings.ReplaceAll(s, "_", " ") },
+	"duration":  diagnosis.Duration,
+	"seconds":   func(n int64) string { return diagnosis.Duration(time.Duration(n) * time.Second) },
+	"eta":       func(seconds float64) string { return diagnosis.Duration(time.Duration(seconds) * time.Second) },
+	"bytes":     diagnosis.Bytes,
+	"size":      func(n int64) string { return diagnosis.Bytes(uint64(n)) },
+	"printable": keylist.Printable,
+}).ParseFS(pageFiles, "pages/*"))
 
-type namedCount struct {
-	Name  string
-	Value uint64
+const contentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'"
+
+// render executes a template. An error is a mistake in the template, and ends the page.
+func render(name string, data any) []byte {
+	var b bytes.Buffer
+	if err := templates.ExecuteTemplate(&b, name, data); err != nil {
+		fmt.Fprintf(&b, "<p>%s", template.HTMLEscapeString(err.Error()))
+	}
+	return b.Bytes()
 }
 
-// statusData is what the page shows.
-type statusData struct {
-	StatusPage
-	Checks []CheckResult
-	Ready  bool
-}
-
-// index shows the status page.
-func (s *Server) index(w http.ResponseWriter, _ *http.Request) {
-	d := statusData{StatusPage: s.BriefPage()}
-	d.Checks, d.Ready = s.Ready(false, nil)
+func writePage(w http.ResponseWriter, code int, page []byte) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'")
-	_ = statusHTML.Execute(w, d) // an error means that nobody reads it
+	w.Header().Set("Content-Security-Policy", contentSecurityPolicy)
+	w.Header().Set("Cache-Control", "no-store")
+	w.WriteHeader(code)
+	_, _ = w.Write(page) // an error means that nobody reads it
 }

@@ -19,7 +19,7 @@ func (s *Server) Membership() client.Membership {
 
 func (s *Server) membership(st *replica.Status) client.Membership {
 	m := describeMembers(&s.cfg, st, s.peers.Connected)
-	m.Protection = s.backend.Protection()
+	m.Protection, m.Health = s.backend.Protection(), s.health(st)
 	for _, p := range s.peers.Peers() {
 		if trouble := p.TLSTrouble(); trouble != "" {
 			m.Protection.Warnings = append(m.Protection.Warnings, trouble)

@@ -44,10 +44,9 @@ func TestDescribeFile_WhichFilesCouldFoundASecondCluster(t *testing.T) {
 func TestStatusHTML_ShowsAChangeOfMembers(t *testing.T) {
 	st := &replica.Status{Name: "a", Joining: map[string]string{"c": "it copies"}, Members: core.Membership{Joining: "c", Replaces: "b",
 		Voters: []core.Member{{Name: "a"}, {Name: "b"}}, Learners: []core.Member{{Name: "c", Address: "far client=7"}}}}
-	var d statusData
+	var d indexData
 	d.Membership = describeMembers(&Config{Name: "a", Nodes: []peer.Node{{Name: "a"}}}, st, func(string) bool { return false })
 	require.True(t, d.Membership.Changing && d.Membership.Find("b").Leaving && d.Membership.Find("c").Joining)
-	var page strings.Builder
-	require.NoError(t, statusHTML.Execute(&page, d))
-	require.Regexp(t, `(?s)second cluster.*out of reach; leaves when c votes.*far:7.*it copies`, page.String())
+	require.Equal(t, []string{"far:7"}, d.Membership.Find("c").Addresses())
+	require.Regexp(t, `(?s)out of reach; leaves when c votes.*it copies.*second cluster`, string(render("details.html", &d)))
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/singleflight"
 
+	"github.com/openvstorage/arakoon-go/realnet/admin/curve"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/service"
@@ -30,7 +32,9 @@ type Config struct {
 	Nodes              peer.Nodes
 	ReadOnly           bool
 	LiveWithin         time.Duration // /livez fails if the loop has not turned for so long
-	Limits             guard.Limits  // with the defaults filled in
+	LeasePeriod        time.Duration
+	Dialer             certs.Dialer // for the client ports of the other nodes
+	Limits             guard.Limits // with the defaults filled in
 	Rules              Rules
 	TLSPorts           map[string]*tlsport.Port // of the node, by name; for the metrics
 	Log                *slog.Logger
@@ -52,14 +56,18 @@ type Server struct {
 	warnings *guard.Warnings
 	http     http.Server
 	wg       sync.WaitGroup
+	stop     context.CancelFunc // ends the sampling
 
+	history   curve.History
+	indexPage pageCache
+	listing   chan struct{} // capacity 1: full while keys are read for a page
 	underWay  atomic.Pointer[underWay]
 	profiling sync.Mutex // locked while a profile is taken
 }
 
 // New returns a Server that doesn't listen yet. It only reads from peers and clients.
 func New(cfg Config, backend Backend, peers *peer.Transport, clients *service.Service) *Server {
-	return &Server{cfg: cfg, backend: backend, peers: peers, clients: clients, started: time.Now()}
+	return &Server{cfg: cfg, backend: backend, peers: peers, clients: clients, started: time.Now(), listing: make(chan struct{}, 1)}
 }
 
 // Addr returns the address of the admin port, or nil before Start.
@@ -81,6 +89,9 @@ func (s *Server) Start(l net.Listener) {
 		IdleTimeout: time.Minute, ConnContext: withConnection, ErrorLog: log.New(s, "", 0)}
 	stall := time.Duration(s.cfg.Limits.ClientStallMS) * time.Millisecond
 	s.wg.Go(func() { _ = s.http.Serve(&listener{Listener: l, slots: s.slots, stall: stall, warnings: s.warnings}) })
+	ctx, stop := context.WithCancel(context.Background())
+	s.stop = stop
+	s.wg.Go(func() { s.history.Record(ctx, s.sample) })
 }
 
 // routes says what there is, and for which callers. Probes need no identity.
@@ -89,6 +100,7 @@ func (s *Server) routes() *http.ServeMux {
 	mux.HandleFunc("GET /livez", s.livez)
 	mux.HandleFunc("GET /readyz", s.readyz)
 	mux.HandleFunc("GET /{$}", s.page(s.index))
+	mux.HandleFunc("GET /keys", s.page(s.keys))
 	mux.HandleFunc("GET /metrics", s.page(promhttp.HandlerFor(newMetrics(s).registry, promhttp.HandlerOpts{}).ServeHTTP))
 	mux.HandleFunc("GET /statusz", s.page(s.statusz))
 	mux.HandleFunc("POST /handover", s.privileged("hand over", s.requireCluster(s.handOver)))
@@ -124,5 +136,8 @@ func (s *Server) profile(take http.HandlerFunc) orderHandler {
 // Close closes the port and its connections. It may be called without Start.
 func (s *Server) Close() {
 	_ = s.http.Close()
+	if s.stop != nil {
+		s.stop()
+	}
 	s.wg.Wait()
 }

@@ -64,7 +64,7 @@
 //	tls.go, users.go      certificates; users and their roles
 //	retry.go              where a request goes, and when it is retried
 //	master.go             finding the master
-//	members.go            the membership as a node reports it
+//	members.go, health.go the membership and its own health, as a node reports them
 //	directory.go          the known nodes, which follow the membership
 //	pool.go               the connections to one node
 //	conn.go               one pipelined connection

@@ -28,6 +28,7 @@ type Membership struct {
 
 	File       NodeFile   `json:"file"`
 	Protection Protection `json:"protection"` // of Source
+	Health     *Health    `json:"health"`     // of Source; nil: its build doesn't tell
 }
 
 // Member is a voter or a learner.

@@ -53,3 +53,17 @@ func (b *Histogram) Cumulative() (count uint64, below map[float64]uint64) {
 	}
 	return count + b.counts[boundedBuckets], below
 }
+
+// Total counts operations, and adds up how long they took.
+type Total struct {
+	Timed, Untimed uint64        // operations whose duration is in Sum, and others
+	Sum            time.Duration // of the timed ones
+}
+
+// Include adds the durations of a histogram.
+func (t *Total) Include(b *Histogram) {
+	for _, n := range b.counts {
+		t.Timed += n
+	}
+	t.Sum += b.Sum
+}

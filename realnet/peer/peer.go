@@ -47,6 +47,7 @@ type Peer struct {
 	tlsError   *certs.Error // why the last dial failed, at tlsErrorAt; nil: not for a mistake of TLS
 	tlsErrorAt time.Time
 	unsentAt   time.Time // when a message last found no connection
+	detachedAt time.Time // when the last outgoing connection ended; zero: none has
 	sendQueue
 
 	wake  chan struct{}                   // capacity 1: frames are there, or the connection broke
@@ -255,7 +256,7 @@ func (p *Peer) attach(conn net.Conn, version byte) {
 func (p *Peer) detach() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.conn, p.raw = nil, nil
+	p.conn, p.raw, p.detachedAt = nil, nil, time.Now()
 	p.buf, p.frameStart, p.frameMessages = nil, -1, 0
 }
 

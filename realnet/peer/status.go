@@ -100,6 +100,13 @@ func (p *Peer) Connected() bool {
 	return p.conn != nil
 }
 
+// LastDisconnect returns when the last connection to the peer ended; zero if none has.
+func (p *Peer) LastDisconnect() time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.detachedAt
+}
+
 // RoundTrip is how long a packet to the peer and its confirmation take; false if nobody knows.
 func (p *Peer) RoundTrip() (d time.Duration, ok bool) {
 	p.mu.Lock()

@@ -117,5 +117,21 @@ func (v *Service) Stats() Stats {
 	return stats
 }
 
+// Totals returns the updates and the reads that all sessions have answered since the start.
+func (v *Service) Totals() (updates, reads meter.Total) {
+	sum, _ := v.total()
+	for kind := range sum.histograms {
+		switch kind {
+		case timedSet, timedDelete, timedSequence, timedTestAndSet, timedReplace, timedDeletePrefix:
+			updates.Include(&sum.histograms[kind])
+		default:
+			reads.Include(&sum.histograms[kind])
+		}
+	}
+	updates.Untimed = sum.ok[wire.OpUserFunction]
+	reads.Untimed = sum.ok[wire.OpExists] + sum.failed[Outcome{wire.OpGet, command.CodeNotFound}]
+	return updates, reads
+}
+
 // Slots returns the admission of the client port. It exists from Start on.
 func (v *Service) Slots() *guard.Admission { return v.slots }

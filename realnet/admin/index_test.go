@@ -1,0 +1,102 @@
+package admin
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
+	"github.com/openvstorage/arakoon-go/realnet/admin/keylist"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
+)
+
+// Limit: status pages that a node makes
+func TestIndex_RequestsShareOnePageASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c pageCache
+		made := 0
+		for want := 1; want <= 2; want++ {
+			var wg sync.WaitGroup
+			for range 10 {
+				wg.Go(func() { c.get(func() []byte { made++; return nil }) })
+			}
+			wg.Wait()
+			require.Equal(t, want, made)
+			time.Sleep(pageLifetime)
+		}
+	})
+}
+
+// Limit: time for another node to answer for the status page
+func TestSurvey_ASilentNodeIsGivenUp(t *testing.T) {
+	s := adminOf(t, guard.DefaultHandshake)
+	s.cfg.ClusterID = "ricky"
+	silent, closed := nettest.Listen(t, "127.0.0.1:0"), nettest.Listen(t, "127.0.0.1:0")
+	defer func() { require.NoError(t, silent.Close()) }()
+	require.NoError(t, closed.Close())
+	c := s.survey(&client.Membership{Members: []client.Member{
+		{Name: "n1", IPs: []string{"127.0.0.1"}, ClientPort: nettest.PortOf(silent)},
+		{Name: "n2", IPs: []string{"127.0.0.1"}, ClientPort: nettest.PortOf(closed)}}})
+	require.Equal(t, "no answer within 500ms", c.Nodes[0].Failure)
+	require.Nil(t, c.Nodes[1].Answer)
+	require.NotNil(t, c.Nodes[2].Answer, "a node that is no member has a card on its own page")
+}
+
+func TestIndex_LoadsNothingAndHasNoScript(t *testing.T) {
+	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(
+		httptest.NewRequest(http.MethodGet, "http://"+adminOf(t, guard.DefaultHandshake).Addr().String()+"/", nil))
+	require.NoError(t, err)
+	require.NoError(t, resp.Body.Close())
+	require.Equal(t, "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'", resp.Header.Get("Content-Security-Policy"))
+}
+
+func TestCards_ShowWhatIsKnown(t *testing.T) {
+	health := &client.Health{Role: "learner", Vote: "new disk", VoteLost: true, DiskFree: 50 << 20, DiskSize: 1000 << 20, Version: 3, Speaks: 4}
+	for want, r := range map[string]diagnosis.Report{
+		`no answer.*3 min ago.*connection refused`:          {Failure: "connection refused", Disconnected: 3 * time.Minute},
+		`no answer.*still connected`:                        {Connected: true},
+		`master.*yes.*an older one`:                         {Member: client.Member{Votes: true}, Answer: &client.Membership{Serving: true}},
+		`learner.*no: new disk.*95%.*50 MiB free.*speaks 4`: {Answer: &client.Membership{Health: health}},
+	} {
+		require.Regexp(t, "(?s)"+want+".*</section>$", string(render("card", &card{Report: r, Health: r.Health()})))
+	}
+}
+
+// replaying is a node that doesn't know its users yet.
+type replaying struct{ follower }
+
+func (replaying) PolicyPending() bool { return true }
+
+func TestKeys_AreRefusedWhileThePolicyIsPending(t *testing.T) {
+	w := httptest.NewRecorder()
+	New(Config{}, replaying{}, nil, nil).keys(w, httptest.NewRequest(http.MethodGet, "/keys", nil))
+	require.Equal(t, http.StatusServiceUnavailable, w.Code)
+	require.Contains(t, w.Body.String(), "doesn't know the users yet")
+}
+
+func TestKeys_AWitnessHasNone(t *testing.T) {
+	_, err := New(Config{Name: "n0", Nodes: peer.Nodes{{Name: "n0", Witness: true}}}, follower{}, nil, nil).readKeys(keylist.Request{})
+	require.ErrorContains(t, err, "witness")
+}
+
+// Limit: pages of keys at a time
+func TestKeys_OnePageIsReadAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := New(Config{Name: "n0", Nodes: peer.Nodes{{Name: "n0"}}}, follower{}, nil, nil)
+		s.listing <- struct{}{}
+		var d keysData
+		require.Equal(t, http.StatusServiceUnavailable, s.listKeys(&d, keylist.Request{}))
+		require.Contains(t, d.Refusal, "busy")
+		<-s.listing
+		s.listKeys(&d, keylist.Request{})
+		require.Contains(t, d.Refusal, "no state")
+	})
+}

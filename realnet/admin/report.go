@@ -1,0 +1,37 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+)
+
+// health is what this node says of itself. Each client asks every second, so it reads published figures only.
+func (s *Server) health(st *replica.Status) *client.Health {
+	vitals := s.backend.Vitals()
+	return &client.Health{Role: st.Role.String(), Vote: st.Vote.String(), VoteLost: st.Vote.Lost(),
+		Applied: uint64(st.Applied), Lag: uint64(lag(st)), UpSeconds: int64(time.Since(s.started).Seconds()),
+		Build: cmp.Or(s.cfg.Release, "unknown"), Version: st.Protocol.Version, Speaks: st.Protocol.Speaks,
+		DiskFree: st.DiskFree, DiskSize: vitals.DiskSize, DiskLow: st.DiskLow || st.DiskFull,
+		LostFile: vitals.LostFile != "", Damaged: vitals.Store.FailedReads > 0 || len(st.Log.Damage) > 0,
+		Diverged: st.Verdict != core.VerdictNone, Behind: st.Rebuilding || lagFailing(s, st) != "",
+		Hanging: s.hanging(&vitals), Waiting: cmp.Or(s.whyExcluded(st), st.Waiting),
+		Awaited: st.Protocol.Awaited, Waived: st.Protocol.Setting.Waived}
+}
+
+// hanging describes work that should have ended by now; "" if there is none.
+func (s *Server) hanging(vitals *Vitals) string {
+	for _, h := range vitals.Hanging {
+		if h.Seconds >= unreadyAfter.Seconds() {
+			return h.String()
+		}
+	}
+	if vitals.SinceLastTurn > s.cfg.LiveWithin {
+		return fmt.Sprintf("its loop has not turned for %.1f s", vitals.SinceLastTurn.Seconds())
+	}
+	return ""
+}

@@ -1,0 +1,99 @@
+package realnet
+
+import (
+	"crypto/tls"
+	"fmt"
+	"html"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+)
+
+// The nodes ask each other with their own certificates, which are no user's. make pictures has more states.
+func TestPage_ShowsTheOtherNodesUnderTLS(t *testing.T) {
+	l := newLocked(t, 2, func(c *Config) { c.LeasePeriod, c.TLS.ValidateService = briefLease, true })
+	l.withAdminUser()
+	certificate := l.tlsOf("root")
+	nettest.Eventually(t, "a page with both nodes", func() bool {
+		_, page := l.https(t, certificate, request{path: "/"})
+		require.True(t, strings.HasSuffix(page, "</html>\n"), page)
+		return strings.Count(page, "<dt>up for</dt>") == 2
+	})
+}
+
+func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
+	l := newLocked(t, 1, func(c *Config) { c.TLS.Admin = false }) // no page needs an identity for its own sake
+	root, ctx := l.withAdminUser(), patient(t)
+	require.NoError(t, root.Apply(ctx, client.NewSequence().Set("p/k", []byte("shared")).Set("q/k", []byte("secret"))))
+	require.NoError(t, root.AddUser(ctx, "alice"))
+	require.NoError(t, root.GrantRole(ctx, "alice", client.Grant{Role: read, Prefix: "p/"}))
+	token, err := root.NewToken(ctx, "alice")
+	require.NoError(t, err)
+	check := func(certificate *tls.Config, r request, wantCode int, want string) {
+		t.Helper()
+		code, page := l.https(t, certificate, r)
+		require.Equal(t, wantCode, code, page)
+		require.Contains(t, page, want)
+		require.Equal(t, want == "secret", strings.Contains(page, "secret") || strings.Contains(page, "q/k"), page)
+	}
+	check(l.tlsOf("root"), request{path: "/keys"}, http.StatusOK, "secret")
+	check(l.tlsOf("alice"), request{path: "/keys"}, http.StatusOK, "shared")
+	check(nil, request{path: "/keys", token: token}, http.StatusOK, `href="/keys?prefix=p%2f"`)
+	check(nil, request{path: "/keys?prefix=q/", token: token}, http.StatusForbidden, "alice lacks the role read")
+	check(nil, request{path: "/keys?prefix=p/&start=q", token: token}, http.StatusOK, "No keys")
+	check(l.tlsOf("stranger"), request{path: "/keys"}, http.StatusForbidden, "stranger is no user")
+	check(foreignTLS(t, l, "root"), request{path: "/keys"}, http.StatusUnauthorized, "arakoon user token NAME")
+	check(nil, request{path: "/keys"}, http.StatusUnauthorized, "arakoon user token NAME")
+	check(l.tlsOf("root"), request{path: "/keys", host: "evil.example"}, http.StatusForbidden, "foreign web page")
+
+	require.NoError(t, root.AddUser(ctx, command.Anonymous))
+	require.NoError(t, root.GrantRole(ctx, command.Anonymous, client.Grant{Role: read, Prefix: "p/"}))
+	check(nil, request{path: "/keys"}, http.StatusOK, "shared")
+	check(nil, request{path: "/keys", token: "wrong"}, http.StatusUnauthorized, "the token is no user")
+}
+
+// The ports are those of arakoon dev.
+func TestKeys_NeedAnIdentityWhereTheClientPortDoes(t *testing.T) {
+	l := newLocked(t, 1, func(c *Config) { c.TLS.Admin, c.TLS.ValidateService = false, true })
+	ctx, port := patient(t), l.servers[0].AdminAddr()
+	require.NoError(t, l.as("alice").Set(ctx, "k", []byte("secret")))
+	code, page := nettest.HTTPGet(t, port, "/keys")
+	require.Equal(t, http.StatusForbidden, code)
+	require.Contains(t, page, "arakoon user token admin")
+	require.NotContains(t, page, "secret")
+	_, page = l.https(t, l.tlsOf("alice"), request{path: "/keys"})
+	require.Contains(t, page, "secret")
+
+	root := l.withAdminUser()
+	require.NoError(t, root.AddUser(ctx, command.Anonymous))
+	require.NoError(t, root.GrantRole(ctx, command.Anonymous, client.Grant{Role: read}))
+	code, _ = nettest.HTTPGet(t, port, "/keys")
+	require.Equal(t, http.StatusUnauthorized, code, "the client port lets no anonymous client in")
+}
+
+func TestKeys_ArePagedAndEscaped(t *testing.T) {
+	tr := newTrio(t, 1, func(i int, c *Config) { withAdmin(t)(i, c); c.LeasePeriod = briefLease })
+	const prefix, count = "<i>&\xff #", 120
+	s := client.NewSequence().Set("other", nil)
+	for i := range count {
+		s.Set(fmt.Sprintf("%s%03d", prefix, i), []byte("<i>\x00"))
+	}
+	require.NoError(t, tr.client.Apply(patient(t), s))
+	var all strings.Builder
+	for next := []string{"", "/keys?prefix=%3Ci%3E%26%FF"}; next != nil; {
+		code, page := nettest.HTTPGet(t, tr.servers[0].AdminAddr(), html.UnescapeString(next[1]))
+		require.Equal(t, http.StatusOK, code, page)
+		all.WriteString(page)
+		next = regexp.MustCompile(`rel="next" href="([^"]*)"`).FindStringSubmatch(page)
+	}
+	require.Equal(t, count, strings.Count(all.String(), "<tr><td>"))
+	require.Contains(t, all.String(), `<code>&lt;i&gt;&amp;\xff #119</code></td><td><code>&lt;i&gt;\x00</code>`)
+	require.NotContains(t, all.String(), "<i>")
+}
