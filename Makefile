@@ -45,7 +45,7 @@ test: ## all tests; with the race detector where there are goroutines
 	@command -v java >/dev/null || echo "test leaves out: TLC on one small model (no Java here; make tla needs it too)"
 	@$(STEP) test sh -c 'status=0; \
 	  nice $(GO) test -vet=off -timeout 20m ./core/... ./kvstore/... ./sim/... ./model/... ./cmd/arakoon-sim/... ./cmd/mutation/... ./cmd/tla & \
-	  $(GO) test -vet=off -race $(if $(TINY),-count=1) -timeout 20m ./realnet/... ./cmd/arakoon/... ./cmd/arakoon-lab/... || status=1; \
+	  GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race $(if $(TINY),-count=1) -timeout 20m ./realnet/... ./cmd/arakoon/... ./cmd/arakoon-lab/... || status=1; \
 	  $(GO) test -vet=off -race -run Beside $$(grep -rl "^func Test.*Beside" --include=*_test.go core kvstore sim model | xargs -n1 dirname | sort -u | sed "s,^,./,") || status=1; \
 	  wait $$! || status=1; exit $$status'
 
