@@ -3,7 +3,6 @@ package realnet
 import (
 	"fmt"
 	"net"
-	"strconv"
 
 	"github.com/openvstorage/arakoon-go/realnet/machine"
 )
@@ -17,14 +16,6 @@ type listeners struct {
 func (s *Server) listen() (*listeners, error) {
 	n := &s.cfg.Nodes[s.cfg.self()]
 	ls := &listeners{}
-	var admin []string
-	if n.AdminPort != 0 {
-		ip := n.AdminIP
-		if ip == "" {
-			ip = "127.0.0.1"
-		}
-		admin = []string{net.JoinHostPort(ip, strconv.Itoa(n.AdminPort))}
-	}
 	for _, port := range []struct {
 		what  string
 		given net.Listener
@@ -33,7 +24,7 @@ func (s *Server) listen() (*listeners, error) {
 	}{
 		{"client", s.cfg.ClientListener, n.ListenAddresses(n.ClientPort), &ls.client},
 		{"messaging", s.cfg.PeerListener, n.ListenAddresses(n.MessagingPort), &ls.peer},
-		{"admin", s.cfg.AdminListener, admin, &ls.admin},
+		{"admin", s.cfg.AdminListener, n.AdminListenAddresses(), &ls.admin},
 	} {
 		if port.given != nil {
 			*port.to = []net.Listener{port.given}

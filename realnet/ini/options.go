@@ -119,7 +119,7 @@ var Options = []Option{
 	{Place: PlaceNode, Key: "client_port", Type: TypeInt, Default: "required", Meaning: "port of clients"},
 	{Place: PlaceNode, Key: "messaging_port", Type: TypeInt, Default: "required", Meaning: "port of peers"},
 	{Place: PlaceNode, Key: "admin_port", Type: TypeInt, Meaning: "port of the admin listener (`/`, `/statusz`, `/livez`, `/readyz`, `/metrics`); none without it", Ours: true},
-	{Place: PlaceNode, Key: "admin_ip", Type: TypeString, Default: "127.0.0.1", Meaning: "address of the admin listener", Ours: true},
+	{Place: PlaceNode, Key: "admin_ip", Type: TypeString, Default: "127.0.0.1", Meaning: "address of the admin listener. With a host name that stands in `ip` too it listens on every address of its machine; any other name is looked up once, at the start", Ours: true},
 	{Place: PlaceNode, Key: "home", Type: TypeString, Default: "required", Meaning: "directory of the node and of its store, `NODE.db`; must exist"},
 	{Place: PlaceNode, Key: "tlog_dir", Type: TypeString, Default: "home", Meaning: "directory of the transaction log; must exist"},
 	{Place: PlaceNode, Key: "log_dir", Type: TypeString, Default: "home", Meaning: "directory of `NODE.log`; must exist"},

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -92,10 +93,27 @@ func validText(a address.Address) string {
 // localhost it listens on all interfaces, because a machine may resolve its own name to an address
 // that others can't reach.
 func (n *Node) ListenAddresses(port int) []string {
-	for _, ip := range n.IPs {
-		if _, err := netip.ParseAddr(ip); err != nil && ip != "localhost" {
-			return []string{net.JoinHostPort("", strconv.Itoa(port))}
-		}
+	if slices.ContainsFunc(n.IPs, listensEverywhere) {
+		return []string{net.JoinHostPort("", strconv.Itoa(port))}
 	}
 	return n.Addresses(port)
+}
+
+func listensEverywhere(host string) bool {
+	_, err := netip.ParseAddr(host)
+	return err != nil && host != "localhost"
+}
+
+// AdminListenAddresses returns where the admin port listens, if there is one. Under one of the node's
+// own names it listens like the other ports. Any other name may stand for a closed network, so the port
+// is bound to its address.
+func (n *Node) AdminListenAddresses() []string {
+	if n.AdminPort == 0 {
+		return nil
+	}
+	host := cmp.Or(n.AdminIP, "127.0.0.1")
+	if slices.Contains(n.IPs, host) && listensEverywhere(host) {
+		host = ""
+	}
+	return []string{net.JoinHostPort(host, strconv.Itoa(n.AdminPort))}
 }

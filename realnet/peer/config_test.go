@@ -18,3 +18,12 @@ func TestNode_ListensBehindAName(t *testing.T) {
 		require.Equal(t, c.want, (&Node{IPs: c.ips}).ListenAddresses(7))
 	}
 }
+
+func TestNode_AdminPortFollowsTheNodesOwnName(t *testing.T) {
+	for adminIP, want := range map[string]string{
+		"": "127.0.0.1:7", "10.0.0.1": "10.0.0.1:7", "n0.example.org": ":7", "n0.admin.example.org": "n0.admin.example.org:7",
+	} {
+		n := Node{IPs: []string{"10.0.0.1", "n0.example.org"}, AdminIP: adminIP, AdminPort: 7}
+		require.Equal(t, []string{want}, n.AdminListenAddresses())
+	}
+}
