@@ -4,6 +4,8 @@
 //	10.0.0.1,10.1.0.1 client=4000 messaging=4010 admin=4020 admin_ip=10.0.0.1
 //
 // What is zero is left out. A field of an unknown name is skipped, so that a later build may add one.
+//
+// A host may be a name; Resolver finds its addresses.
 package address
 
 import (

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/realnet/address"
 )
 
 // Config says which cluster to talk to. Cluster and Nodes are required.
@@ -44,7 +46,8 @@ type Config struct {
 	// Connections is how many connections per node carry updates at most, and how
 	// many carry reads. 0: 4.
 	Connections int
-	// Dial replaces net.Dialer.DialContext.
+	// Dial makes the connections. nil: a host name is looked up for each, and its last addresses serve
+	// while the DNS server is slow or down.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
@@ -104,11 +107,11 @@ func New(cfg Config) (*Client, error) {
 	if cfg.Connections <= 0 {
 		cfg.Connections = DefaultConnections
 	}
-	if cfg.Dial == nil {
-		cfg.Dial = (&net.Dialer{Control: setUserTimeout}).DialContext
-	}
 	c := &Client{cfg: cfg}
 	c.ctx, c.stop = context.WithCancel(context.Background())
+	if cfg.Dial == nil {
+		c.cfg.Dial = address.NewResolver(c.ctx).Dial(net.Dialer{Control: setUserTimeout})
+	}
 	for _, n := range cfg.Nodes {
 		if err := c.addNode(n); err != nil {
 			c.stop()

@@ -211,7 +211,7 @@ func (p *Peer) connect(addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, dialTimeout+handshakeTimeout)
 	defer cancel()
 	d := p.t.cfg.Dialer
-	d.Connect = (&net.Dialer{Timeout: dialTimeout}).DialContext
+	d.Connect = p.t.resolver.Dial(net.Dialer{Timeout: dialTimeout})
 	return d.Dial(ctx, p.name, addr)
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/handshake"
 )
@@ -37,6 +38,7 @@ type Transport struct {
 	meet        func(name string) (done <-chan struct{})               // asks for a seat in the table
 	log         *slog.Logger
 	warnings    *guard.Warnings
+	resolver    *address.Resolver
 
 	version   clusterVersion
 	table     atomic.Pointer[peerTable]
@@ -66,6 +68,7 @@ func NewTransport(cfg *Config, incarnation core.Incarnation, listeners []net.Lis
 		unprovenTurns: make(chan struct{}, 1),
 		incoming:      make(map[*incoming]struct{})}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
+	t.resolver = address.NewResolver(t.ctx)
 	t.table.Store(&peerTable{})
 	return t
 }
