@@ -126,7 +126,7 @@ func (p *Peer) runLink(l *link, source route.Origin) {
 	}
 	p.loggedSource = source
 	since := time.Now()
-	err := p.serve(l.conn, l.version)
+	err := p.serveWatched(l)
 	if p.dropLink(l) {
 		p.logFailure("lost the connection to a peer", err)
 	}

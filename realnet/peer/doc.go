@@ -19,6 +19,7 @@
 //	config, transport     the nodes of the file; start, Send and Close
 //	directory             peers come and go with the Replica's table of seats
 //	peer, dialer          outgoing: the queue and its writer; dialling and the handshake
+//	moved                 an outgoing connection ends when an address at its ends is gone
 //	listener, incoming    incoming: the handshake and the reader; unproven connections
 //	callers               two processes that use one name
 //	version               which protocol version a connection speaks
