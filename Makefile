@@ -150,6 +150,22 @@ outside: ## incidents that were reported of other databases: small disks, unplug
 	@$(GO) test -c -tags outside -o bin/outside ./cmd/arakoon-lab/outside
 	@cd cmd/arakoon-lab/outside && ../../../bin/outside $(OUTSIDE)
 
+# Without cgo, as in the image: a pod's root has nothing but the binary.
+.PHONY: names
+names: ## nodes with host names under load: their addresses change, the Kubernetes manifests are played (root; NAMES=-test.run=NAME)
+	@$(GO) test -c -tags outside,names -o bin/names ./cmd/arakoon-lab/outside
+	@cd cmd/arakoon-lab/outside && CGO_ENABLED=0 ../../../bin/names -test.run=^TestNames $(NAMES)
+
+# A kind that the schema lacks is only a warning to the validator, so every object must be said to pass.
+.PHONY: manifests
+manifests: ## the Kubernetes manifests against the schema, strictly (needs Python, and PyPI once)
+	@$(STEP) manifests sh -ec 'python3 -m venv bin/venv; \
+	  bin/venv/bin/pip install -q --disable-pip-version-check kubernetes-validate==1.37.0; \
+	  bin/venv/bin/kubernetes-validate --strict $(MANIFESTS) | tee bin/manifests.out; \
+	  test $$(grep -c "^INFO.* passed " bin/manifests.out) = $$(grep -c ^kind: $(MANIFESTS))'
+
+MANIFESTS ?= docs/deploy/kubernetes.yaml
+
 .PHONY: attack attack-planted
 attack: ## hostile clients and peers: the other clients must not notice (ATTACK="--only NAME" TLS=1)
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
@@ -291,7 +307,7 @@ status: ## runs targets and writes their last lines into docs/status.md (WHAT='d
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
 NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
-	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade heal members tls "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside bigstore catchup handover steady sites fuzz
+	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade heal members tls "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites fuzz
 
 .PHONY: ci
 ci: ## what continuous integration runs

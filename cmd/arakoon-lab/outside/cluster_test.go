@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -21,7 +22,13 @@ var binary string
 // played and red count the situations, for the last line.
 var played, red atomic.Int64
 
+// target is the target of make that runs these tests; figures are what they add to its last line.
+var target, figures = "outside", ""
+
 func TestMain(m *testing.M) {
+	if os.Getenv("OUTSIDE_WRITER") != "" { // a test's client, which needs no binary
+		os.Exit(m.Run())
+	}
 	began := time.Now()
 	dir, err := os.MkdirTemp("", "outside-")
 	if err != nil {
@@ -33,7 +40,7 @@ func TestMain(m *testing.M) {
 	}
 	code := m.Run()
 	_ = os.RemoveAll(dir) // only tidiness
-	fmt.Printf("outside played=%d red=%d seconds=%.0f\n", played.Load(), red.Load(), time.Since(began).Seconds())
+	fmt.Printf("%s played=%d red=%d%s seconds=%.0f\n", target, played.Load(), red.Load(), figures, time.Since(began).Seconds())
 	os.Exit(code)
 }
 
@@ -43,6 +50,7 @@ func situation(t *testing.T) {
 	t.Cleanup(func() {
 		if t.Failed() {
 			red.Add(1)
+			t.Logf("again: make %s %s=-test.run=%s", target, strings.ToUpper(target), t.Name())
 		}
 	})
 }

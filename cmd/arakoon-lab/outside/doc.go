@@ -4,10 +4,11 @@
 //
 //	make outside                                   # all; as root: disks, machines, cgroups
 //	make outside OUTSIDE=-test.run=TestSmallDisk   # one
+//	make names                                     # host names whose addresses change, Kubernetes
 //
 // Each test is a situation, and says what people expect of it. Those that need neither
 // root nor much time have no build tag and run with all other tests.
 //
 // cluster_test.go has the nodes and the command line, world_test.go disks, machines and
-// limits of memory.
+// limits of memory, network_test.go machines that have a resolver.
 package outside

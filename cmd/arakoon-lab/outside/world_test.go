@@ -78,6 +78,9 @@ func (m *machines) port(i int) string { return fmt.Sprintf("%sv%d", m.prefix, i)
 // unplug takes a machine off the network.
 func (m *machines) unplug(i int) { sh(m.t, "ip", "-n", m.prefix+"s", "link", "set", m.port(i), "down") }
 
+// plug puts it back.
+func (m *machines) plug(i int) { sh(m.t, "ip", "-n", m.prefix+"s", "link", "set", m.port(i), "up") }
+
 // on is a command that runs on a machine.
 func (m *machines) on(i int, args ...string) *exec.Cmd {
 	return exec.Command("ip", append([]string{"netns", "exec", m.name(i)}, args...)...)
