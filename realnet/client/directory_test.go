@@ -76,6 +76,7 @@ func TestMembers_AnIdleClientOutlivesAllNodes(t *testing.T) {
 	c.elect(1, c.nodes[0])
 	cl := c.client(firstOnly, fastPolls)
 	require.NoError(t, cl.Set(patient(t), "k", nil))
+	cl.awaitMembers(t, 1)
 	for i := range uint64(2) {
 		c.elect(i+2, c.nodes[i+1])
 		cl.awaitMembers(t, i+2)
