@@ -64,7 +64,8 @@ func histogram(name, help string, labels ...string) metric {
 	return metric{prometheus.NewDesc("arakoon_"+name, help, labels, nil), prometheus.UntypedValue}
 }
 
-// The metrics of a node. Base units; counters since the start of the process.
+// The metrics of a node. Base units; counters since the start of the process. No label is called job,
+// instance, cluster or node: Prometheus gives those to the targets.
 var (
 	mBuild      = gauge("build_info", "1, with the versions of the binary.", "version", "commit", "go_version")
 	mUpSince    = gauge("up_since_timestamp_seconds", "When the process started, in Unix time.")
@@ -88,8 +89,8 @@ var (
 	mSync       = histogram("log_fsync_duration_seconds", "How long it takes to append to the log and sync it.")
 	mSyncMax    = gauge("log_fsync_max_seconds", "The longest of these within the last minute or two.")
 	mApply      = histogram("apply_duration_seconds", "How long it takes to apply a run of instances.")
-	mJob        = histogram("job_duration_seconds", "How long jobs take, by kind.", "job")
-	mJobAge     = gauge("job_age_seconds", "How long the job that is under way has taken so far; 0: none is.", "job")
+	mJob        = histogram("job_duration_seconds", "How long jobs take, by kind.", "kind")
+	mJobAge     = gauge("job_age_seconds", "How long the job that is under way has taken so far; 0: none is.", "kind")
 	mRequest    = histogram("request_duration_seconds", "From the receipt of a request to its answer.", "op")
 	mRequests   = counter("requests", "Requests answered, by Arakoon's code of the answer.", "op", "code")
 	mLogBytes   = gauge("log_bytes", "Bytes of the log's files.")
@@ -110,7 +111,7 @@ var (
 	mSnapshots  = counter("snapshots_installed", "Snapshots of other nodes installed here.")
 	mChunks     = counter("snapshot_chunks_sent", "Chunks of snapshots sent to other nodes.")
 	mAlarm      = gauge("alarms", "1 while something needs attention.", "name")
-	mProgress   = gauge("job_progress_ratio", "How far background work is, 0 to 1.", "job")
+	mProgress   = gauge("job_progress_ratio", "How far background work is, 0 to 1.", "kind")
 	mSessions   = gauge("client_connections", "Open connections of clients.")
 	mOpen       = gauge("port_connections", "Open connections to a port.", "port")
 	mSlots      = gauge("port_connections_max", "How many there may be at a time.", "port")
@@ -143,7 +144,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	m.jobs(c, &vitals)
 	m.clients(c)
 	m.peers(c, &st)
-	m.protection(c)
+	m.protection(c, &st)
 }
 
 // scrape collects the metrics for one request.
@@ -299,16 +300,16 @@ func (m *metrics) peers(c scrape, st *replica.Status) {
 }
 
 // protection reports certificate, handshakes and users.
-func (m *metrics) protection(c scrape) {
-	p := m.s.backend.Protection()
+func (m *metrics) protection(c scrape, st *replica.Status) {
+	p := m.s.membership(st).Protection // with the peers' refusals
 	c.flag(mHasUsers, p.HasUsers)
 	c.flag(mAlarm, len(p.Warnings) > 0, "certificate")
 	if p.Certificate != nil {
 		c.value(mDaysLeft, time.Until(p.Certificate.Expires).Hours()/24)
 	}
 	for name, port := range m.s.cfg.TLSPorts { // any order
-		st := port.Stats()
-		c.value(mBadTLS, float64(st.Failed), name)
-		c.value(mClearText, float64(st.ClearOpen), name)
+		stats := port.Stats()
+		c.value(mBadTLS, float64(stats.Failed), name)
+		c.value(mClearText, float64(stats.ClearOpen), name)
 	}
 }
