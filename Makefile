@@ -145,6 +145,11 @@ pictures: ## the status page in Chromium while things go wrong; writes docs/imag
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
 	@bin/arakoon-lab pictures $(PICTURES)
 
+.PHONY: alerts
+alerts: ## each alert rule fires in a real Prometheus; the dashboard's queries (root, prometheus; ALERTS="--only RULE")
+	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
+	@bin/arakoon-lab alerts $(ALERTS)
+
 .PHONY: outside
 outside: ## incidents that were reported of other databases: small disks, unplugged machines (root; OUTSIDE=-test.run=NAME)
 	@$(GO) test -c -tags outside -o bin/outside ./cmd/arakoon-lab/outside
@@ -307,7 +312,7 @@ status: ## runs targets and writes their last lines into docs/status.md (WHAT='d
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
 NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
-	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade heal members tls "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites fuzz
+	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade heal members tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites fuzz
 
 .PHONY: ci
 ci: ## what continuous integration runs

@@ -17,6 +17,7 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/alerts"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/attack"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/golden"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/lab"
@@ -32,6 +33,7 @@ type verb struct {
 }
 
 var verbs = []verb{
+	{"alerts", "each alert rule fires in a real Prometheus, and ends after the repair", alerts.Run},
 	{"attack", "hostile clients and peers, beside clients that must not notice", attack.Run},
 	{"golden", "the OCaml Arakoon's recorded traffic, answered byte for byte", golden.Run},
 	{"heal", "disks lost under load, one after the other: each node votes again by itself", torture.Heal},

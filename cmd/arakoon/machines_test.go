@@ -98,9 +98,10 @@ func (m *machines) found(file string, nodes ...int) string {
 	return m.ok(machineOf(nodes[0]), "until arakoon status | grep ^cluster_incarnation; do sleep 1; done")
 }
 
-// remoteShell stands in for ssh and scp. All machines have the same paths, so one of this machine's
+// remoteShell stands in for ssh, scp and a missing curl. All machines have the same paths, so one of this machine's
 // directory becomes one of the other's.
 const remoteShell = `chown() { :; }
+command -v curl > /dev/null || curl() { curl-stand-in "$@"; }
 ssh() { mkdir -p "../$1" && (cd "../$1" && shift && "$@"); }
 scp() {
 	for to; do :; done

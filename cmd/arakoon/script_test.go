@@ -18,7 +18,7 @@ import (
 
 // TestMain lets scripts run this binary as arakoon.
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"arakoon": main})
+	testscript.Main(m, map[string]func(){"arakoon": main, "curl-stand-in": curlStandIn})
 }
 
 // TestScripts runs the transcripts in testdata/script. Each has a folder of its

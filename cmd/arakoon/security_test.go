@@ -26,6 +26,8 @@ func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
 	}
 	m.ok("m11", "arakoon status; arakoon node health arakoon_1") // with the node's certificate, which is no user's
 	m.exits(exitDenied, "m11", "arakoon get colour")
+	m.replay("Let Prometheus in")
+	requireShippedMetrics(t, m.ok("m10", "cat metrics; "+scrapeOthers))
 	m.restart("m12")
 	m.ok("m12", "until arakoon node health arakoon_2; do sleep 1; done")
 	m.survives("m11")
