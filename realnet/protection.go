@@ -134,7 +134,7 @@ func (p *protection) inspectFiles() {
 
 // What a node says where it is open.
 const (
-	clearEverywhere = "clear text: whoever reaches a port can read all that is sent, use it without a name, and speak for a node. Next: arakoon tls init"
+	clearEverywhere = "clear text: whoever reaches a port can read all that is sent, use it without a name, and speak for a node. Next: arakoon tls init, then restart the nodes"
 	clearClients    = "clients speak clear text: whoever reaches the client port can read all that is sent, and use it without a name. Next: tls_service = true"
 	clearOptional   = "tls_optional is on: whoever speaks clear text is let in, also as a node. Next, once no connection is in clear text: remove that line"
 	openToAll       = "the cluster has no users: whoever connects may read, write and give orders. Next, with a client's certificate: arakoon user add NAME"
@@ -190,5 +190,5 @@ func appendClearText(list []string, port string, st tlsport.Stats) []string {
 	if st.ClearOpen == 0 && (st.LastClear == nil || time.Since(st.LastClear.Time) > clearLately) {
 		return list
 	}
-	return append(list, fmt.Sprintf("the %s port has %d connections in clear text; the last came from %s", port, st.ClearOpen, st.LastClear.Address))
+	return append(list, fmt.Sprintf("the %s port gets connections in clear text: %d are open, the last came from %s", port, st.ClearOpen, st.LastClear.Address))
 }

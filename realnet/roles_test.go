@@ -220,8 +220,11 @@ func TestRoles_CountAtOnceOnOpenConnections(t *testing.T) {
 	alice, ctx := l.as("alice"), patient(t)
 	require.NoError(t, alice.Set(ctx, "p/k", nil), "a cluster without users is open")
 	require.ErrorContains(t, alice.AddUser(ctx, "bob"), "first user")
+	asNode, err := client.LoadTLS(l.ca.CAPath(), l.ca.CertPath("n0"), l.ca.KeyPath("n0"))
+	require.NoError(t, err)
+	require.ErrorContains(t, l.clientWith(asNode).AddUser(ctx, "n0"), "the certificate of node n0")
 	root := l.withAdminUser()
-	_, err := alice.Get(ctx, "p/k")
+	_, err = alice.Get(ctx, "p/k")
 	require.ErrorIs(t, err, client.ErrDenied)
 
 	grant := client.Grant{Role: write, Prefix: "p/"}

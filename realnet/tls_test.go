@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -161,6 +162,7 @@ func TestAdminPort_WithoutUsers(t *testing.T) {
 	for r, want := range map[request]int{
 		{path: anOrder}: http.StatusBadRequest, {path: anOrder, host: "localhost:" + port}: http.StatusBadRequest,
 		{path: anOrder, origin: "https://127.0.0.1:" + port}:                                  http.StatusBadRequest,
+		{path: "/debug/pprof/heap", origin: "https://evil.example"}:                           http.StatusForbidden,
 		{path: anOrder, origin: "https://evil.example"}:                                       http.StatusForbidden,
 		{path: anOrder, host: "evil.example:" + port, origin: "https://evil.example:" + port}: http.StatusForbidden,
 	} {
@@ -201,6 +203,12 @@ func TestAdminPort_WithUsers(t *testing.T) {
 		require.True(t, code != http.StatusForbidden || strings.Contains(body, "lacks the role admin on all keys"), body)
 	}
 	l.logged(`order="hand over" user=monitor`)
+	require.NoError(t, root.Set(ctx, "pin", []byte("4711")))
+	require.Nil(t, l.rawAs("root").ask(t, wire.OpFlushStore, wire.AppendCommand(nil, wire.OpFlushStore)).Err)
+	for token, shown := range map[string]bool{monitor: false, rootToken: true} {
+		_, status := l.https(t, nil, request{path: "/statusz?content", token: token})
+		require.Equal(t, shown, regexp.MustCompile(`"[0-9a-f]{32,}"`).MatchString(status), "digests in %s", status)
+	}
 
 	_, status := l.https(t, nil, request{path: "/statusz", token: monitor})
 	backup := l.rawAs("root").ask(t, wire.OpGetDB, wire.AppendCommand(nil, wire.OpGetDB)).Bytes

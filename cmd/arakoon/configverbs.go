@@ -153,6 +153,8 @@ func (a *app) configNode(ctx context.Context, args []string) error {
 	if cfg.File == "" {
 		return &usageError{"config node changes the cluster's file: give --config FILE"}
 	}
+	ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
+	defer cancel()
 	incarnation := ""
 	if m, err := members.RunSurvey(ctx, cfg).Best(); err == nil {
 		incarnation = m.Cluster
@@ -186,8 +188,8 @@ func (a *app) configCheckVerb() *cobra.Command {
 		Use:   "check [FILE]",
 		Short: "say what is wrong with a file",
 		Long: `Read a file as a node does, and say what is wrong or has no effect: with its line, and the
-nearest known name. With --node it also looks at that node's directories and certificate,
-as the user that runs this. The exit code is 0 if there is nothing to say, 1 if a node
+nearest known name. It looks at the certificates on this machine too, and with --node at
+that node's directories. The exit code is 0 if there is nothing to say, 1 if a node
 would start with warnings, and else the one with which it would refuse to.`,
 		Example: `  arakoon config check
   arakoon config check new.ini --node arakoon_0`,
@@ -211,13 +213,15 @@ func (a *app) configCheck(path, node string) error {
 		findings = append(findings, w.String())
 	}
 	if err == nil {
-		err = checkNodes(cfg, node)
+		var more []string
+		more, err = checkNodes(cfg, node)
+		findings = append(findings, more...)
 	}
 	verdict := path + " is fine"
 	if err != nil {
-		findings, verdict = append(findings, withFileAdvice(err).Error()), "a node would not start with "+path
+		findings, verdict = append(findings, err.Error()), "a node would not start with "+path
 	} else if len(findings) > 0 {
-		err, verdict = errors.New("warnings"), "a node would start with "+path+", and warn of this"
+		err, verdict = errors.New("warnings"), "a node would start with "+path+", in spite of this"
 	}
 	if a.isJSON() {
 		_ = a.json(object{"file": path, "ok": err == nil, "findings": findings}) // the exit code tells as much
@@ -230,26 +234,39 @@ func (a *app) configCheck(path, node string) error {
 	return nil
 }
 
-// checkNodes checks that each node has a certificate if it needs one, and the files of the named node.
-func checkNodes(cfg *ini.Config, name string) error {
-	if name == "" {
-		for i := range cfg.Nodes {
-			if err := cfg.CheckCertificate(&cfg.Nodes[i]); err != nil {
-				return err
-			}
+// checkNodes checks the directories of the named node, if one is named, and the certificates of that node or
+// else of all whose keys are on this machine. It returns what a node would start in spite of.
+func checkNodes(cfg *ini.Config, name string) (findings []string, err error) {
+	if name != "" {
+		if _, err := nodeToRun(cfg, name); err != nil {
+			return nil, err
 		}
-		return nil
 	}
-	n, err := nodeToRun(cfg, name)
-	if err != nil || n.TLSCert == "" {
-		return err
+	for i := range cfg.Nodes {
+		n := &cfg.Nodes[i]
+		if name == "" {
+			err = cfg.CheckCertificate(n)
+		}
+		if _, absent := os.Stat(n.TLSKey); err == nil && n.TLSKey != "" && (n.Name == name || name == "" && absent == nil) {
+			findings, err = checkCertificate(findings, cfg, n)
+		}
+		if err != nil {
+			return findings, err
+		}
 	}
+	return findings, nil
+}
+
+func checkCertificate(findings []string, cfg *ini.Config, n *ini.Node) ([]string, error) {
 	files, err := certs.Open(certs.Paths{CA: cfg.TLS.CA, Cert: n.TLSCert, Key: n.TLSKey}, n.Name)
-	if err == nil {
-		err = files.Current().Check(n.Name)
-	}
 	if err != nil {
-		return &refusal{refuseConfigured, fmt.Errorf("certificate of node %s: %w", n.Name, err)}
+		return findings, &refusal{refuseConfigured, withFileAdvice(fmt.Errorf("certificate of node %s: %w", n.Name, err))}
 	}
-	return nil
+	if err := files.Current().Check(n.Name); err != nil {
+		findings = append(findings, fmt.Sprintf("%s: %v", n.TLSCert, err))
+	}
+	if info, err := os.Stat(n.TLSKey); err == nil && info.Mode().Perm()&0o004 != 0 {
+		findings = append(findings, fmt.Sprintf("%s: every user of this machine may read this key. Next: chmod o-r %[1]s", n.TLSKey))
+	}
+	return findings, nil
 }

@@ -88,8 +88,8 @@ func nextStep(err error) string {
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return "read the key to see whether the update happened before you repeat it"
-	case errors.Is(err, client.ErrDenied) && !errors.As(err, new(*adminport.Refusal)):
-		return "arakoon role ls shows your roles; an admin grants more with arakoon role grant"
+	case errors.Is(err, client.ErrDenied):
+		return "the user is the name in your certificate (--tls-cert); an admin can add it (user add) and give it roles (role grant)"
 	case errors.Is(err, context.Canceled):
 		return "" // the user has interrupted it
 	case errors.As(err, &call) && errors.Is(err, client.ErrNoMaster) && !call.Answered():

@@ -17,8 +17,11 @@ func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
 	m.ok("m10", "mkdir old; cp /etc/arakoon-tls/* old")
 
 	m.replay("Roll a certificate")
-	require.Contains(t, m.exits(exitDenied, "m10", "until ! arakoon get colour --tls-cert old/admin.crt; do sleep 1; done; arakoon get colour --tls-cert old/admin.crt"),
+	require.Contains(t, m.exits(exitDenied, "m10", "until arakoon get colour --tls-cert old/admin.crt --timeout 1s 2>&1 | grep -q 'no connection'; do sleep 1; done; arakoon get colour --tls-cert old/admin.crt"),
 		"doesn't trust the CA of this side's certificate")
+
+	m.ok("m10", "cp -r /etc/arakoon-tls kept; sed 's,/arakoon-tls,/kept,' /etc/arakoon.ini > kept.ini; arakoon tls ca add --config kept.ini")
+	require.Contains(t, m.exits(exitFailure, "m10", "arakoon tls issue admin --force --config kept.ini"), "arakoon_1 doesn't trust the new CA yet")
 
 	m.replay("Give somebody read access")
 	for _, line := range []string{"master move arakoon_1", "member remove arakoon_2", "node backup arakoon_0 copy", "drop-master", "user add eve"} {

@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/tlssetup"
 	"github.com/openvstorage/arakoon-go/realnet/authority"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
@@ -110,24 +111,40 @@ func (a *app) tlsInit(ctx context.Context, o tlssetup.Options) error {
 		fmt.Sprintf("give each node %s, ca.crt, and its own .crt and .key; then %s. ca.key and admin.key stay here", cfg.File, next))
 }
 
-// openAuthority opens the CA that the configuration names.
-func (a *app) openAuthority() (*ini.Config, *authority.Authority, error) {
-	cfg, err := a.clientConfig()
-	if err != nil {
-		return nil, nil, err
+// authorityDir returns the configuration, and the directory of the CA that it names.
+func (a *app) authorityDir() (cfg *ini.Config, dir string, err error) {
+	if cfg, err = a.clientConfig(); err != nil {
+		return nil, "", err
 	}
 	if cfg.TLS.CA == "" {
-		return nil, nil, errors.New("the configuration has no tls_ca_cert. Next: arakoon tls init")
+		return nil, "", errors.New("the configuration has no tls_ca_cert. Next: arakoon tls init")
 	}
-	dir, err := filepath.Abs(filepath.Dir(cfg.TLS.CA))
+	dir, err = filepath.Abs(filepath.Dir(cfg.TLS.CA))
+	return cfg, dir, err
+}
+
+// openAuthority opens that CA. While it replaces another one, the nodes must be ready for what follows,
+// unless force is set.
+func (a *app) openAuthority(ctx context.Context, ready readiness, force bool) (*ini.Config, *authority.Authority, error) {
+	cfg, dir, err := a.authorityDir()
 	if err != nil {
 		return nil, nil, err
 	}
 	ca, err := authority.Open(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("%v. Next: run this where arakoon tls init has left ca.crt and ca.key; another CA's certificates come from its own tools", err)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		err = fmt.Errorf("%v. Next: run this where arakoon tls init has left ca.crt and ca.key; if that key is lost: arakoon tls ca add", err)
+	case errors.Is(err, fs.ErrPermission):
+		err = fmt.Errorf("%v. Next: run this as the owner of that file", err)
+	case err == nil && ca.Replacing() && !force:
+		err = a.awaitNodes(ctx, cfg, ca.Signer(), ready)
 	}
 	return cfg, ca, err
+}
+
+// uncheckedFlag declares the flag that is openAuthority's force.
+func uncheckedFlag(c *cobra.Command) *bool {
+	return c.Flags().Bool("unchecked", false, "while the CA is replaced: don't ask the nodes whether they have the files of the step before")
 }
 
 func (a *app) tlsIssueVerb() *cobra.Command {
@@ -141,17 +158,23 @@ is a user's, which can't speak for any node.`,
 		Example: `  arakoon tls issue alice
   arakoon tls issue arakoon_3`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error { return a.tlsIssue(args[0], force) },
+	}
+	unchecked := uncheckedFlag(c)
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := authority.CheckName(args[0]); err != nil {
+			return &usageError{err.Error()}
+		}
+		cfg, ca, err := a.openAuthority(cmd.Context(), trustsSigner, *unchecked)
+		if err != nil {
+			return err
+		}
+		return a.tlsIssue(cfg, ca, args[0], force)
 	}
 	c.Flags().BoolVar(&force, "force", false, "replace the key and the certificate of that name; copies of the old ones stay valid")
 	return c
 }
 
-func (a *app) tlsIssue(name string, force bool) error {
-	cfg, ca, err := a.openAuthority()
-	if err != nil {
-		return err
-	}
+func (a *app) tlsIssue(cfg *ini.Config, ca *authority.Authority, name string, force bool) (err error) {
 	if _, err := os.Lstat(ca.KeyPath(name)); err == nil && !force {
 		return fmt.Errorf("%s exists. Next: arakoon tls renew for a later end, or --force for a new key", ca.KeyPath(name))
 	}
@@ -175,68 +198,91 @@ func (a *app) tlsRenewVerb() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "renew",
 		Short: "give the CA and all its certificates a later end",
-		Long: `Sign the CA and every certificate of its directory anew, also after they have expired.
-Keys stay, so only .crt files have to be copied, in any order; nothing is restarted.
-After "tls ca add" it is the new CA that signs.`,
+		Long: `Sign the CA anew, and every certificate that it has issued in its directory, also after they
+have expired. Keys stay, so only .crt files have to be copied, in any order; nothing is
+restarted. After "tls ca add" it is the new CA that signs, and all get new keys.`,
 		Example: `  arakoon tls renew
   arakoon tls renew --days 90`,
 		Args: cobra.NoArgs,
 	}
-	end := daysFlag(c)
+	end, unchecked := daysFlag(c), uncheckedFlag(c)
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.changeAuthority(cmd.Context(), end, trustsSigner, func(ca *authority.Authority, end time.Time) error {
-			renewed, err := ca.Renew(end)
-			if err != nil {
-				return err
-			}
-			names := []string{"ca"}
-			for _, c := range renewed {
-				names = append(names, c.Name)
-			}
-			return a.printFiles(ca, names, "give each node and user ca.crt and its own .crt")
-		})
+		until, err := end()
+		if err != nil {
+			return err
+		}
+		_, ca, err := a.openAuthority(cmd.Context(), trustsSigner, *unchecked)
+		if err != nil {
+			return err
+		}
+		return a.tlsRenew(ca, until)
 	}
 	return c
+}
+
+func (a *app) tlsRenew(ca *authority.Authority, end time.Time) error {
+	renewed, err := ca.Renew(end)
+	if err != nil {
+		return err
+	}
+	names := []string{"ca"}
+	for _, c := range renewed {
+		names = append(names, c.Name)
+	}
+	if ca.Replacing() {
+		return a.printFiles(ca, names, "give each node and user its new .crt and .key; then: arakoon tls ca drop")
+	}
+	return a.printFiles(ca, names, "give each node and user ca.crt and its own .crt")
 }
 
 func (a *app) caAddVerb() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "add",
 		Short:   "make a second CA, and trust both",
-		Long:    "Make a second CA, which signs from now on. ca.crt has both, and the old CA's key is gone.",
+		Long:    "Make a second CA, which signs from now on. ca.crt has both. The old CA's key isn't\nneeded, and is overwritten.",
 		Example: "  arakoon tls ca add",
 		Args:    cobra.NoArgs,
 	}
 	end := daysFlag(c)
-	c.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.changeAuthority(cmd.Context(), end, nil, func(ca *authority.Authority, end time.Time) error {
-			if err := ca.AddCA(end); err != nil {
-				return err
-			}
-			return a.printFiles(ca, []string{"ca"}, "give all nodes and users ca.crt; then: arakoon tls renew")
-		})
+	c.RunE = func(*cobra.Command, []string) error {
+		until, err := end()
+		if err != nil {
+			return err
+		}
+		_, dir, err := a.authorityDir()
+		if err != nil {
+			return err
+		}
+		ca, err := authority.AddCA(dir, until)
+		if err != nil {
+			return err
+		}
+		return a.printFiles(ca, []string{"ca"}, "give all nodes and users ca.crt; then: arakoon tls renew")
 	}
 	return c
 }
 
 func (a *app) caDropVerb() *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:   "drop",
 		Short: "trust the new CA only",
 		Long: `Take the old CA out of ca.crt. Where that file arrives, certificates of the old CA make no
 new connections; those that are open stay until the node is restarted.`,
 		Example: "  arakoon tls ca drop",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			noEnd := func() (time.Time, error) { return time.Time{}, nil }
-			return a.changeAuthority(cmd.Context(), noEnd, usesSigner, func(ca *authority.Authority, _ time.Time) error {
-				if err := ca.DropCA(); err != nil {
-					return err
-				}
-				return a.printFiles(ca, []string{"ca"}, "give all nodes and users ca.crt")
-			})
-		},
 	}
+	unchecked := uncheckedFlag(c)
+	c.RunE = func(cmd *cobra.Command, _ []string) error {
+		_, ca, err := a.openAuthority(cmd.Context(), usesSigner, *unchecked)
+		if err == nil {
+			err = ca.DropCA()
+		}
+		if err != nil {
+			return err
+		}
+		return a.printFiles(ca, []string{"ca"}, "give all nodes and users ca.crt")
+	}
+	return c
 }
 
 // readiness says what a node that runs lacks for a change of the CA, and what to give it; "" if nothing.
@@ -256,40 +302,39 @@ func usesSigner(c *client.Certificate, signer string) string {
 	return "still uses a certificate of the old CA. Next: arakoon tls renew, and give it its .crt"
 }
 
-// changeAuthority changes the CA, unless a node that answers would be locked out by it.
-func (a *app) changeAuthority(ctx context.Context, end func() (time.Time, error), ready readiness, change func(*authority.Authority, time.Time) error) error {
-	until, err := end()
-	if err != nil {
-		return err
-	}
-	cfg, ca, err := a.openAuthority()
-	if err != nil {
-		return err
-	}
-	if ready != nil && ca.Replacing() {
-		if err := awaitNodes(ctx, cfg, ca.Signer(), ready); err != nil {
-			return err
-		}
-	}
-	return change(ca, until)
-}
-
 // copyGrace is how long a node may take to read files that were copied a moment ago.
 const copyGrace = 2 * time.Second
 
-// awaitNodes waits until all nodes that answer are ready, for copyGrace at most.
-func awaitNodes(ctx context.Context, cfg *ini.Config, signer string, ready readiness) error {
-	for end := time.Now().Add(copyGrace); ; time.Sleep(copyGrace / 10) {
-		var lacking []error
-		for _, p := range members.RunSurvey(ctx, cfg).Protections() {
-			if p.Certificate != nil && ready(p.Certificate, signer) != "" {
-				lacking = append(lacking, errors.New(p.Node+" "+ready(p.Certificate, signer)))
-			}
+// awaitNodes waits until all nodes that run are ready, for copyGrace at most, and warns of those that don't run.
+func (a *app) awaitNodes(ctx context.Context, cfg *ini.Config, signer string, ready readiness) error {
+	for end := time.Now().Add(copyGrace); ctx.Err() == nil; time.Sleep(copyGrace / 10) {
+		silent, err := checkReady(members.RunSurvey(ctx, cfg), signer, ready)
+		if err == nil {
+			a.advise(silent)
 		}
-		if err := errors.Join(ctx.Err(), errors.Join(lacking...)); err == nil || ctx.Err() != nil || time.Now().After(end) {
+		if err == nil || time.Now().After(end) {
 			return err
 		}
 	}
+	return ctx.Err()
+}
+
+// checkReady returns a warning for each node that doesn't run, and an error for each that isn't ready. One
+// that TLS keeps from answering runs, and may lack anything.
+func checkReady(s *members.Survey, signer string, ready readiness) (silent []string, err error) {
+	for _, p := range s.Protections() {
+		if p.Certificate != nil && ready(p.Certificate, signer) != "" {
+			err = errors.Join(err, errors.New(p.Node+" "+ready(p.Certificate, signer)))
+		}
+	}
+	for node, why := range s.Failures {
+		if e, ok := errors.AsType[*certs.Error](why); ok {
+			err = errors.Join(err, fmt.Errorf("%s can't be asked: %v. Next: give it the files of the step before, or --unchecked", node, e.Mistake))
+		} else {
+			silent = append(silent, node+" doesn't answer: give it all its new files before it starts")
+		}
+	}
+	return silent, err
 }
 
 // printFiles tells which certificates were written, and the next step.

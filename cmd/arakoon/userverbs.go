@@ -121,7 +121,12 @@ func (a *app) roleChangeVerb(verb, short, long string, change func(*client.Clien
 		Short:   short,
 		Long:    long,
 		Example: fmt.Sprintf("  arakoon role %s alice read config/\n  arakoon role %[1]s backup read \"\"", verb),
-		Args:    cobra.ExactArgs(3),
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 3 {
+				return fmt.Errorf(`role %s takes a user, a role and a prefix; "" stands for all keys`, verb)
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			role, ok := command.ParseRole(args[1])
 			if !ok {

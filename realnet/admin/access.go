@@ -103,6 +103,16 @@ func (s *Server) mayRead(r *http.Request) (user string, err error) {
 	return user, err
 }
 
+// maySeeDigests reports whether the caller is a node, or may read all keys. Digests have no secret key: from
+// the difference between two, anybody could check guesses at a value that was written between them.
+func (s *Server) maySeeDigests(r *http.Request) bool {
+	if tlsport.Describe(connectionOf(r).Conn).Identity.Node {
+		return true
+	}
+	user, err := s.mayRead(r)
+	return err == nil && !s.backend.PolicyPending() && s.backend.Policy().Require(user, command.Grant{Role: command.RoleRead}) == nil
+}
+
 // mayOrder returns the caller's name, and why it may give no orders; nil if it may.
 func (s *Server) mayOrder(r *http.Request) (user string, err error) {
 	policy := s.backend.Policy()
@@ -144,7 +154,7 @@ var errForeignSite = errors.New("the request may come from a foreign web page")
 // checkSite refuses a request from another origin, and one for a host name that is not this node's: a
 // page whose own name has been pointed at this machine is of the same origin (DNS rebinding).
 func (s *Server) checkSite(r *http.Request) error {
-	if new(http.CrossOriginProtection).Check(r) != nil {
+	if new(http.CrossOriginProtection).Check(&http.Request{Method: http.MethodPost, Host: r.Host, URL: r.URL, Header: r.Header}) != nil { // it passes every GET
 		return fmt.Errorf("%w: its Origin is not this port", errForeignSite)
 	}
 	host, _, err := net.SplitHostPort(r.Host)

@@ -162,9 +162,14 @@ func (s *Server) statusz(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
-	if r.URL.Query().Has("brief") {
-		_ = e.Encode(s.BriefPage()) // an error means that nobody reads it
+	q, digests := r.URL.Query(), s.maySeeDigests(r)
+	if digests && !q.Has("brief") {
+		_ = e.Encode(s.StatusPage(q.Has("content"))) // an error means that nobody reads it
 		return
 	}
-	_ = e.Encode(s.StatusPage(r.URL.Query().Has("content"))) // as above
+	p := s.BriefPage()
+	if !digests {
+		p.Store.ContentDigest = ""
+	}
+	_ = e.Encode(p) // as above
 }

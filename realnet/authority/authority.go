@@ -59,11 +59,29 @@ func Create(dir string, end time.Time) (*Authority, error) {
 	return a, a.addSigner(end)
 }
 
+// AddCA makes a second CA in a directory, which signs from now on. The first stays trusted until DropCA; its
+// key isn't needed, and is overwritten.
+func AddCA(dir string, end time.Time) (*Authority, error) {
+	a, err := openTrusted(dir)
+	if err != nil {
+		return nil, err
+	}
+	if a.Replacing() {
+		return nil, fmt.Errorf("%s has two CAs already. Next: arakoon tls renew, then arakoon tls ca drop", a.CAPath())
+	}
+	return a, a.addSigner(end)
+}
+
+func openTrusted(dir string) (a *Authority, err error) {
+	a = &Authority{dir: dir}
+	a.trusted, err = certs.ReadFile(a.CAPath())
+	return a, err
+}
+
 // Open reads the CA of a directory.
 func Open(dir string) (*Authority, error) {
-	a := &Authority{dir: dir}
-	var err error
-	if a.trusted, err = certs.ReadFile(a.CAPath()); err != nil {
+	a, err := openTrusted(dir)
+	if err != nil {
 		return nil, err
 	}
 	if a.key, err = readKey(a.KeyPath(caName)); err != nil {
@@ -71,7 +89,7 @@ func Open(dir string) (*Authority, error) {
 	}
 	i := slices.IndexFunc(a.trusted, func(c *x509.Certificate) bool { return belongTogether(c, a.key) })
 	if i < 0 {
-		return nil, fmt.Errorf("%s is the key of none of the CAs in %s", a.KeyPath(caName), a.CAPath())
+		return nil, fmt.Errorf("%s is the key of none of the CAs in %s. Next: bring the right one back, or arakoon tls ca add", a.KeyPath(caName), a.CAPath())
 	}
 	a.signer = a.trusted[i]
 	return a, nil
@@ -94,14 +112,6 @@ func (a *Authority) Signer() string { return a.signer.Subject.CommonName }
 
 // Replacing reports whether one CA is being replaced by another: between AddCA and DropCA.
 func (a *Authority) Replacing() bool { return len(a.trusted) > 1 }
-
-// AddCA makes a second CA, which signs from now on. The first stays trusted until DropCA.
-func (a *Authority) AddCA(end time.Time) error {
-	if a.Replacing() {
-		return fmt.Errorf("%s has two CAs already. Next: arakoon tls renew, then arakoon tls ca drop", a.CAPath())
-	}
-	return a.addSigner(end)
-}
 
 // addSigner writes the list before the key: if only the list is written, the former CA goes on signing.
 func (a *Authority) addSigner(end time.Time) (err error) {

@@ -41,7 +41,8 @@ func TestEachStepOfARollWorksWithTheOneBefore(t *testing.T) {
 	first := bundleOf(t, a)
 	before := first
 	renew := func() error { _, err := a.Renew(inAYear); return err }
-	for i, step := range []func() error{renew, func() error { return a.AddCA(inAYear) }, renew, func() error { return a.DropCA() }} {
+	replace := func() error { _, err := AddCA(a.dir, inAYear); return err }
+	for i, step := range []func() error{renew, replace, renew, func() error { return a.DropCA() }} {
 		require.NoError(t, step())
 		after := bundleOf(t, a)
 		require.True(t, accepts(before, after) && accepts(after, before), "step %d", i)
@@ -51,6 +52,7 @@ func TestEachStepOfARollWorksWithTheOneBefore(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.False(t, accepts(before, first), "the old CA is still trusted")
+	require.NotEqual(t, first.Certificate.Leaf.RawSubjectPublicKeyInfo, before.Certificate.Leaf.RawSubjectPublicKeyInfo, "a stolen key is still good")
 	require.WithinDuration(t, inAYear, before.Expires(), time.Second)
 	for _, host := range []string{"n0", "10.0.0.1", "db.example", "localhost"} {
 		require.NoError(t, before.Certificate.Leaf.VerifyHostname(host))
@@ -62,8 +64,11 @@ func TestStepsOutOfOrderAreRefused(t *testing.T) {
 	_, err := Create(a.dir, inAYear)
 	require.ErrorIs(t, err, fs.ErrExist)
 	require.ErrorContains(t, a.DropCA(), "only one CA")
-	require.NoError(t, a.AddCA(inAYear))
-	require.ErrorContains(t, a.AddCA(inAYear), "two CAs already")
+	require.NoError(t, os.Remove(a.KeyPath(caName)))
+	a, err = AddCA(a.dir, inAYear)
+	require.NoError(t, err, "a CA whose key is lost can be replaced")
+	_, err = AddCA(a.dir, inAYear)
+	require.ErrorContains(t, err, "two CAs already")
 	require.ErrorContains(t, a.DropCA(), "n0.crt is still signed by the old CA")
 	for _, name := range []string{"ca", "../x", "", ".hidden", "a b"} {
 		require.ErrorContains(t, a.Issue(Subject{Name: name}), "can't be the name")

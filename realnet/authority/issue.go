@@ -34,10 +34,18 @@ func (a *Authority) Issue(s Subject) error { return a.IssueUntil(s, a.End()) }
 
 // IssueUntil is Issue with another end than the CA's.
 func (a *Authority) IssueUntil(s Subject, end time.Time) error {
-	if !fileName.MatchString(s.Name) || s.Name == caName {
-		return fmt.Errorf("%q can't be the name of a certificate: use up to 128 letters, digits and _ - : . @, and not %q", s.Name, caName)
+	if err := CheckName(s.Name); err != nil {
+		return err
 	}
 	return a.issueWithNewKey(s.Name, s.template(), end)
+}
+
+// CheckName says why a certificate can't have a name, if it can't.
+func CheckName(name string) error {
+	if !fileName.MatchString(name) || name == caName || name == "anonymous" { // the user of clients without a certificate
+		return fmt.Errorf("%q can't be the name of a certificate: use up to 128 letters, digits and _ - : . @, but neither ca nor anonymous", name)
+	}
+	return nil
 }
 
 func (s Subject) template() *x509.Certificate {
@@ -95,7 +103,7 @@ func (a *Authority) Issued() (all []Issued, err error) {
 		}
 		chain, err := certs.ReadFile(a.CertPath(name))
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%w. Next: remove that file, or issue it anew", err)
 		}
 		if c := chain[0]; !c.IsCA && slices.ContainsFunc(a.trusted, func(ca *x509.Certificate) bool { return c.CheckSignatureFrom(ca) == nil }) {
 			all = append(all, Issued{name, c})
@@ -104,19 +112,29 @@ func (a *Authority) Issued() (all []Issued, err error) {
 	return all, nil
 }
 
-// Renew lets the signing CA and all issued certificates end at end, and returns the latter. Keys stay, so
-// nothing secret has to be copied.
+// Renew lets the signing CA and all issued certificates end at end, and returns the latter. Those of the
+// signing CA keep their keys, so nothing secret has to be copied. Those of a CA that is being replaced get new
+// ones: a stolen key must not get a certificate of the new CA, which its node would show to anybody.
 func (a *Authority) Renew(end time.Time) ([]Issued, error) {
 	issued, err := a.Issued()
 	if err == nil {
 		err = a.extend(end)
 	}
 	for i := 0; i < len(issued) && err == nil; i++ {
-		template := *issued[i].Certificate
-		template.AuthorityKeyId = nil // that of the CA that signs now
-		if issued[i].Certificate, err = a.sign(&template, a.signer, template.PublicKey, end); err == nil {
-			err = writeCertificates(a.CertPath(issued[i].Name), issued[i].Certificate)
-		}
+		err = a.renewOne(issued[i], end)
 	}
 	return issued, err
+}
+
+func (a *Authority) renewOne(old Issued, end time.Time) error {
+	template := *old.Certificate
+	template.AuthorityKeyId, template.SubjectKeyId, template.SignatureAlgorithm = nil, nil, x509.UnknownSignatureAlgorithm // of other keys
+	if !a.signs(old.Certificate) {
+		return a.issueWithNewKey(old.Name, &template, end)
+	}
+	c, err := a.sign(&template, a.signer, template.PublicKey, end)
+	if err != nil {
+		return err
+	}
+	return writeCertificates(a.CertPath(old.Name), c)
 }

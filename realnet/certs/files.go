@@ -148,7 +148,7 @@ func (p Paths) parse(c content) (*Bundle, error) {
 	}
 	own, err := tls.X509KeyPair([]byte(c.cert), []byte(c.key))
 	if err != nil {
-		return nil, fmt.Errorf("%s and %s are not a certificate and its key: %w", p.Cert, p.Key, err)
+		return nil, fmt.Errorf("%s and %s are not a certificate and its key (%w): copy both anew", p.Cert, p.Key, err)
 	}
 	b.Certificate = &own
 	return b, nil

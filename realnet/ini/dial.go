@@ -2,6 +2,7 @@ package ini
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 
@@ -24,7 +25,8 @@ func (c *Config) dialer(encrypted bool) (certs.Dialer, error) {
 	t := &c.TLS
 	files, err := certs.Open(certs.Paths{CA: t.CA, Cert: t.Cert, Key: t.Key}, "")
 	if err != nil {
-		return certs.Dialer{}, err
+		// Not wrapped: the usual advice, to change the owner, would give somebody else's key away.
+		return certs.Dialer{}, fmt.Errorf("%v. Next: run this as the owner of these files, or with a certificate of your own (--tls-cert), which arakoon tls issue NAME makes", err)
 	}
 	return certs.Dialer{TLS: files.ClientConfig(t.Protocol, t.AnyNode || t.Protocol.Legacy()), Optional: t.Optional}, nil
 }

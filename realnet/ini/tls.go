@@ -43,6 +43,9 @@ func (l *loader) tls(cfg *Config, global *Section) {
 	if _, said := global.Lookup("tls_admin"); !said {
 		t.Admin = t.Service
 	}
+	if t.Optional && !l.client {
+		l.warn(l.line(global, "tls_optional"), "tls_optional = true: whoever speaks clear text is let in; remove it once all nodes and clients speak TLS")
+	}
 	l.checkTLS(cfg, global)
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/tlsport"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -112,6 +113,10 @@ func (s *session) changeUser(r *wire.Request, change command.UserChange) bool {
 		return false
 	}
 	s.failure = nil
+	if err := s.checkFirstUser(change); err != nil {
+		s.audit(verb, object, err)
+		return s.failWith(err)
+	}
 	c, alive := s.newCall(r)
 	if c != nil {
 		s.batch, s.batchBytes = append(s.batch, c), len(c.Update)
@@ -122,6 +127,18 @@ func (s *session) changeUser(r *wire.Request, change command.UserChange) bool {
 		s.audit(verb, object, s.failure)
 	}
 	return alive
+}
+
+// checkFirstUser keeps a node from becoming the only admin. On a node's machine the command line shows that
+// node's certificate, and the operator may not know it.
+func (s *session) checkFirstUser(change command.UserChange) error {
+	if _, adds := change.(command.AddUser); !adds || !tlsport.Describe(s.nc).Identity.Node || !s.service.backend.Policy().Open() {
+		return nil
+	}
+	if members := s.service.cfg.Members(); members.Find(s.user) == nil {
+		return nil
+	}
+	return command.Errorf(command.CodeBadInput, "the caller becomes the first user and the admin, and this is the certificate of node %s: use a user's, such as admin.crt", s.user)
 }
 
 // outcome returns what a submitted update has failed with; nil if it was executed.

@@ -141,9 +141,9 @@ func (r *rolling) change(ctx context.Context, command string) error {
 		return err
 	}
 	for _, machine := range append(r.cluster.Names(), clients) {
-		files := []string{r.ca.CertPath(machine), r.ca.CAPath()}
+		files := []string{r.ca.KeyPath(machine), r.ca.CertPath(machine), r.ca.CAPath()}
 		if r.control && machine == clients {
-			files = files[1:]
+			files = files[2:]
 		}
 		if err := r.copyTo(machine, files...); err != nil {
 			return err

@@ -2,6 +2,7 @@ package configfile
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -124,6 +125,11 @@ func issue(cfg *ini.Config, added []string) error {
 	ca, err := authority.Open(filepath.Dir(cfg.TLS.CA))
 	if err != nil {
 		return fmt.Errorf("new nodes need certificates: %v. Next: run this where the CA's key is", err)
+	}
+	for _, name := range added {
+		if _, err := os.Lstat(ca.KeyPath(name)); err == nil {
+			return fmt.Errorf("%s exists. Next: give the node another name, or remove that file", ca.KeyPath(name))
+		}
 	}
 	for _, name := range added {
 		if err := ca.Issue(authority.Subject{Name: name, Node: true, Hosts: cfg.Node(name).IPs}); err != nil {

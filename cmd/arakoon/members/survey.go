@@ -219,6 +219,9 @@ func (s *Survey) locate(m *client.Member) ini.Node {
 	if own != nil && !s.moved(own, m) {
 		n = *own
 		n.Learner = !m.Voter
+		if s.file.File == "" { // --endpoints names client ports only
+			n.AdminPort, n.AdminIP = m.AdminPort, m.AdminIP
+		}
 	}
 	return n
 }
@@ -283,4 +286,13 @@ func (s *Survey) Protections() (all []Protection) {
 		}
 	}
 	return all
+}
+
+// Failures yields the nodes that have not answered, by name, each with the reason.
+func (s *Survey) Failures(yield func(node string, why error) bool) {
+	for _, name := range s.names() {
+		if err := s.answers[name].err; err != nil && !yield(name, err) {
+			return
+		}
+	}
 }

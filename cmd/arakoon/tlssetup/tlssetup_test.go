@@ -42,7 +42,7 @@ func TestInit_OnlyAddsLines(t *testing.T) {
 
 	cfg, warnings, err := ini.Load(path)
 	require.NoError(t, err)
-	require.Empty(t, warnings)
+	require.Len(t, warnings, 1, "of tls_optional")
 	require.Equal(t, ini.TLS{CA: ca.CAPath(), Cert: ca.CertPath("admin"), Key: ca.KeyPath("admin"), Service: true, ValidateService: true, Admin: true, Optional: true}, cfg.TLS)
 	require.Equal(t, ca.KeyPath("b"), cfg.Node("b").TLSKey)
 	text, err := os.ReadFile(path)
