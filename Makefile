@@ -280,6 +280,18 @@ bigstore catchup handover steady sites:
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
 	@bin/arakoon-lab trial $@ $($(shell echo $@ | tr a-z A-Z))
 
+##@ Releases
+
+.PHONY: release package client-module
+release: ## bin/release: binaries, deb, rpm and images of the last commit, with checksums (PLATFORMS=linux/amd64)
+	@.ci/release
+
+package: ## the release made twice; its deb installed, upgraded and removed in a clean Debian; its image run (root)
+	@.ci/package
+
+client-module: ## a program outside the tree uses the client, and gets nothing else with it
+	@$(STEP) client-module .ci/client-module
+
 ##@ The whole project
 
 .PHONY: cover
@@ -312,7 +324,7 @@ status: ## runs targets and writes their last lines into docs/status.md (WHAT='d
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
 NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
-	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade heal members tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites fuzz
+	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade heal members tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites client-module package fuzz
 
 .PHONY: ci
 ci: ## what continuous integration runs

@@ -1,0 +1,35 @@
+# The deb and the rpm. "make release" sets the variables, and makes the files below bin/stage.
+name: arakoon
+version: ${VERSION}
+arch: ${ARCH}
+section: database
+priority: optional
+maintainer: The Arakoon authors
+homepage: https://github.com/openvstorage/arakoon-go
+license: Apache-2.0
+description: |-
+  distributed key-value store that puts consistency first
+  Every node holds all data, and an update is acknowledged when a majority has it
+  on disk. This package has the server and its command line.
+contents:
+  - {src: bin/stage/arakoon, dst: /usr/bin/arakoon, file_info: {mode: 0755}}
+  - {src: docs/deploy/arakoon.service, dst: /usr/lib/systemd/system/arakoon.service}
+  - {src: docs/deploy/package/default, dst: /etc/default/arakoon, type: config|noreplace}
+  - {src: bin/stage/arakoon.1.gz, dst: /usr/share/man/man1/arakoon.1.gz}
+  - {src: bin/stage/bash, dst: /usr/share/bash-completion/completions/arakoon}
+  - {src: bin/stage/fish, dst: /usr/share/fish/vendor_completions.d/arakoon.fish}
+  - {src: bin/stage/zsh, dst: /usr/share/zsh/vendor-completions/_arakoon, packager: deb}
+  - {src: bin/stage/zsh, dst: /usr/share/zsh/site-functions/_arakoon, packager: rpm}
+  - {src: docs/*.md, dst: /usr/share/doc/arakoon/}
+  - {src: LICENSE, dst: /usr/share/doc/arakoon/copyright}
+scripts:
+  postinstall: docs/deploy/package/postinstall.sh
+  preremove: docs/deploy/package/preremove.sh
+  postremove: docs/deploy/package/postremove.sh
+overrides:
+  deb:
+    depends: [passwd]
+  rpm:
+    depends: [/usr/sbin/useradd]
+rpm:
+  buildhost: localhost # the default would make each machine's package differ
