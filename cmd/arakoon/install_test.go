@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-func TestInstall_OneNodeAndThreeOutOfIt(t *testing.T) {
+func TestInstall_OneNodeThreeOutOfItAndAnUpgrade(t *testing.T) {
 	t.Parallel()
 	m := newMachines(t)
 	for n := range 3 {
@@ -18,6 +18,7 @@ func TestInstall_OneNodeAndThreeOutOfIt(t *testing.T) {
 	m.services["m10"] += " --node arakoon_0"
 	m.ok("m10", `sed -i '/^cluster_id/a lease_period = 1' /var/lib/arakoon/arakoon.ini`)
 	m.replay("Three out of one")
+	m.replay("Upgrade")
 	m.survives("m11")
 }
 

@@ -49,10 +49,11 @@ func (m *machines) replay(heading string) {
 		switch line, background := strings.CutSuffix(c.line, " &"); {
 		case strings.Contains(line, "poweroff"):
 			m.powerOff(c.machine)
-		case line == "systemctl start arakoon":
+		case line == "systemctl enable --now arakoon":
 			m.startService(c.machine)
 		case line == "systemctl restart arakoon":
 			m.restart(c.machine)
+		case strings.Contains(line, "install "): // every machine has the one build that there is; make package and make upgrade have two
 		case strings.HasPrefix(line, "export "):
 			m.exports[c.machine] += "unset ARAKOON_CONFIG; " + line + "; "
 		case background:
