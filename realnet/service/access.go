@@ -54,7 +54,7 @@ func (s *session) denial(u command.Update) (denied error, alive bool) {
 // noteDenial tells the log of a denial, without the key. It returns the message for the client, which also
 // says why its certificate doesn't count, if that is so.
 func (s *session) noteDenial(message string) string {
-	s.service.warnings.Warn("denied a request: its user lacks a role", "user", s.user, "remote", s.nc.RemoteAddr().String())
+	s.service.warnings.Warn("denied a request: its user lacks a role", "port", "client", "user", s.user, "remote", s.nc.RemoteAddr().String())
 	if s.unverified == nil {
 		return message
 	}

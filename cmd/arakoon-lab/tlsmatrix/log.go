@@ -22,12 +22,12 @@ func (s *setup) said(node string) (lines []string) {
 
 // plain is a line of the log without what differs from run to run.
 func plain(line string) string {
-	var l struct{ Msg, Port, Detail, Reason, Next string }
+	var l struct{ Msg, Port, User, Detail, Reason, Next string }
 	if json.Unmarshal([]byte(line), &l) != nil {
 		return line
 	}
 	text := l.Msg
-	for _, part := range [][2]string{{" (%s)", l.Detail}, {" (%s)", l.Reason}, {". Next: %s", l.Next}, {" [%s port]", l.Port}} {
+	for _, part := range [][2]string{{" (user %s)", l.User}, {" (%s)", l.Detail}, {" (%s)", l.Reason}, {". Next: %s", l.Next}, {" [%s port]", l.Port}} {
 		if part[1] != "" {
 			text += fmt.Sprintf(part[0], part[1])
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/lab"
+	"github.com/openvstorage/arakoon-go/realnet/authority"
 )
 
 // patience is the commands' time-out, and how long a line of a log may take.
@@ -93,8 +94,16 @@ func (s *setup) ready(ctx context.Context) error {
 	if _, err := s.await(ctx, called, "this node is master"); err != nil || s.caller != wrongName {
 		return err
 	}
-	own := s.c.Config().Node(called).TLSCert
-	if out, err := exec.CommandContext(ctx, s.binary, "user", "add", called, "--config", s.c.ConfigPath(), "--tls-cert", own).CombinedOutput(); err != nil {
+	const owner = "owner" // the certificate of the usual first user is the one with the flaw
+	ca, err := s.c.Authority()
+	if err == nil {
+		err = ca.IssueUntil(authority.Subject{Name: owner}, ca.End())
+	}
+	if err != nil {
+		return err
+	}
+	add := exec.CommandContext(ctx, s.binary, "user", "add", owner, "--config", s.c.ConfigPath(), "--tls-cert", ca.CertPath(owner))
+	if out, err := add.CombinedOutput(); err != nil {
 		return fmt.Errorf("arakoon user add: %w: %s", err, out)
 	}
 	return nil
