@@ -1,48 +1,7 @@
+// Command arakoon is the node and every command that clients and operators use. All of it is in
+// package cli, so that a program with user functions of its own can be the same command.
 package main
 
-import (
-	"context"
-	"errors"
-	"io"
-	"os"
+import "github.com/openvstorage/arakoon-go/cmd/arakoon/cli"
 
-	"github.com/spf13/pflag"
-)
-
-func main() {
-	os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
-}
-
-// run is main without the process.
-func run(args []string, in io.Reader, out, errw io.Writer) int {
-	a := &app{stdin: in, stdout: out, stderr: errw, flush: func() {}}
-	defer func() { a.flush() }()
-	if isArakoonForm(args) {
-		return a.runArakoon(args)
-	}
-	ctx, stop := interruptible()
-	defer stop()
-	a.ctx = ctx
-	root := a.root()
-	root.SetArgs(args)
-	err := root.ExecuteContext(ctx)
-	if err != nil && !a.verbStarted {
-		text := err.Error()
-		var unknown *pflag.NotExistError
-		if errors.As(err, &unknown) && unknown.GetSpecifiedShortnames() != "" {
-			text += "; a key or value that begins with - goes behind --"
-		}
-		err = &usageError{text}
-	}
-	a.explain(err)
-	return interrupted(ctx, exitCode(err))
-}
-
-// interrupted changes the code of a failure that a signal caused, unless it says
-// more: that an update may have happened.
-func interrupted(ctx context.Context, code int) int {
-	if ctx.Err() == nil || code == exitOK || code == exitUnknown {
-		return code
-	}
-	return exitInterrupted
-}
+func main() { cli.Main(nil) }

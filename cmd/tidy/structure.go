@@ -23,7 +23,7 @@ var (
 
 // tolerated has packages that are larger than that today: they may shrink, and not grow.
 var tolerated = map[string]shape{
-	"cmd/arakoon":     {50, 28, 30},
+	"cmd/arakoon/cli": {50, 28, 30},
 	"cmd/arakoon-sim": {50, 36, 30},
 	"core":            {50, 40, 30},
 	"core/replica":    {50, 20, 47},

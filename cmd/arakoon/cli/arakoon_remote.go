@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+)
+
+// exitCollapse is Arakoon's code for a collapse that failed.
+const exitCollapse = 255
+
+// runArakoonRemote does one of Arakoon's actions on the files of one node. They
+// print nothing if they succeed.
+func (a *app) runArakoonRemote(call *arakoonInvocation) int {
+	ctx, stop := interruptible()
+	defer stop()
+	err := a.remoteAction(ctx, call)
+	if err != nil && call.action == "--collapse-remote" {
+		fmt.Fprintf(a.stderr, "collapse failed: %v\n", err)
+		return exitCollapse
+	}
+	return a.arakoonEnd(err)
+}
+
+func (a *app) remoteAction(ctx context.Context, call *arakoonInvocation) error {
+	args := call.args
+	port, err := strconv.Atoi(args[2])
+	if err != nil {
+		return err
+	}
+	cfg := &ini.Config{ClusterID: args[0], TLS: ini.TLS{AnyNode: true}}
+	if err := call.overrideTLS(cfg); err != nil {
+		return err
+	}
+	r, err := dialRemote(ctx, cfg, &ini.Node{Name: args[1] + ":" + args[2], IPs: []string{args[1]}, ClientPort: port}, arakoonTimeout)
+	if err != nil {
+		return err
+	}
+	defer r.close()
+	switch call.action {
+	case "--backup-db":
+		return a.backup(ctx, r, args[3], func(int64, int64) {})
+	case "--optimize-db":
+		return r.do(ctx, wire.OpOptDB, wire.AppendCommand(nil, wire.OpOptDB))
+	case "--defrag-db":
+		return r.do(ctx, wire.OpDefragDB, wire.AppendCommand(nil, wire.OpDefragDB))
+	}
+	keep, err := strconv.ParseInt(args[3], 10, 32)
+	switch {
+	case err != nil:
+		return err
+	case call.action == "--copy-db-to-head":
+		return r.do(ctx, wire.OpCopyDBToHead, wire.AppendCopyDBToHead(nil, int32(keep)))
+	default:
+		return r.collapse(ctx, int32(keep), func(int, int) {})
+	}
+}

@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/core/tlog"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/ini"
+)
+
+// TestExitCodes: scripts branch on them, so the table is the contract.
+func TestExitCodes(t *testing.T) {
+	n := &ini.Node{TLogDir: "d"}
+	cfg := &ini.Config{Nodes: []ini.Node{*n}}
+	for _, c := range []struct {
+		err  error
+		code int
+	}{
+		{nil, 0},
+		{errors.New("anything"), 1},
+		{&usageError{"x"}, 2},
+		{&ini.Error{Code: ini.ExitSyntax}, 2},
+		{&ini.Error{Code: ini.ExitConfig}, 66},
+		{problem(&ini.Error{Code: ini.ExitConfig}), 66},
+		{&client.Error{Err: client.ErrNotFound}, 3},
+		{&client.Error{Err: client.ErrAssertionFailed}, 4},
+		{errNotSwapped, 4},
+		{&client.Error{Err: client.ErrNoMaster, Cause: context.DeadlineExceeded}, 5},
+		{&client.Error{Err: client.ErrUnavailable}, 5},
+		{&client.Error{Err: client.ErrStale}, 5},
+		{&client.Error{Err: client.ErrOutcomeUnknown, Cause: context.DeadlineExceeded}, 6},
+		{context.DeadlineExceeded, 6},
+		{&client.Error{Err: client.ErrLimit}, 8},
+		{&silentError{fmt.Errorf("said: %w", client.ErrNoMaster)}, 5},
+		{startError(cfg, n, fmt.Errorf("x: %w", disk.ErrLocked)), 66},
+		{startError(cfg, n, fmt.Errorf("x: %w", tlog.ErrDamaged)), 49},
+		{startError(cfg, n, fmt.Errorf("x: %w", tlog.ErrMissing)), 50},
+		{startError(cfg, n, fmt.Errorf("x: %w", tlog.ErrForeign)), 50},
+		{startError(cfg, n, fmt.Errorf("x: %w", tlog.ErrNewer)), 51},
+		{startError(cfg, n, fmt.Errorf("x: %w", &core.NewerError{})), 51},
+		{startError(cfg, n, fmt.Errorf("x: %w", replica.ErrConfiguration)), 66},
+		{startError(cfg, n, fmt.Errorf("x: %w", syscall.EADDRINUSE)), 66},
+		{startError(cfg, n, errors.New("anything")), 1},
+	} {
+		require.Equal(t, c.code, exitCode(c.err), "%v", c.err)
+	}
+}
+
+func TestInterruptedCommandReportsTheSignal(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	require.Equal(t, exitUnavailable, interrupted(ctx, exitUnavailable))
+	cancel()
+	require.Equal(t, exitInterrupted, interrupted(ctx, exitUnavailable))
+	require.Equal(t, exitOK, interrupted(ctx, exitOK))
+	require.Equal(t, exitUnknown, interrupted(ctx, exitUnknown), "it may have happened")
+	err := &client.Error{Op: "SEQUENCE", Err: client.ErrNoMaster, Cause: context.Canceled}
+	require.Equal(t, "arakoon: SEQUENCE: not sent: interrupted", errorText(err), "nothing is known against the master")
+	require.Empty(t, nextStep(err))
+}
+
+// TestStartError_NamesTheNodeThatOwnsMachineOrDirectory: one file on all machines, and the wrong node started, or
+// one directory for two.
+func TestStartError_NamesTheNodeThatOwnsMachineOrDirectory(t *testing.T) {
+	cfg := &ini.Config{Nodes: []ini.Node{{Name: "far", IPs: []string{"192.0.2.7"}, Home: "h"},
+		{Name: "here", IPs: []string{"127.0.0.1"}, Home: "h"}, {Name: "beside", IPs: []string{"127.0.0.1"}, Home: "h"}}}
+	require.ErrorContains(t, startError(cfg, cfg.Node("far"), syscall.EADDRNOTAVAIL), "this machine is that of node here: start that one")
+	require.ErrorContains(t, startError(cfg, cfg.Node("here"), disk.ErrLocked), "node beside has the same directory: give each its own")
+	cfg.Nodes = cfg.Nodes[:2]
+	require.ErrorContains(t, startError(cfg, cfg.Node("here"), disk.ErrLocked), "this node must already be running")
+}

@@ -1,0 +1,20 @@
+package cli
+
+import (
+	"context"
+	"io"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Somebody begins `arakoon set KEY -` on a terminal, and thinks better of it.
+func TestInput_EndsWithASignal(t *testing.T) {
+	r, w := io.Pipe()
+	defer func() { _ = w.Close() }() // a pipe in memory
+	ctx, interrupt := context.WithCancel(context.Background())
+	a := &app{stdin: r, ctx: ctx}
+	go interrupt()
+	_, err := io.ReadAll(a.input())
+	require.ErrorIs(t, err, context.Canceled)
+}

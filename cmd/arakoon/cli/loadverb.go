@@ -1,0 +1,251 @@
+package cli
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+)
+
+// maxEntryLine bounds a line of load: a value at its limit, every byte of it escaped.
+const maxEntryLine = 64 << 20
+
+// What load sends at once, at most.
+const (
+	loadEntries = 1000
+	loadBytes   = 1 << 20
+)
+
+func (a *app) loadVerb() *cobra.Command {
+	return &cobra.Command{
+		Use:   "load [FILE]",
+		Short: "store the entries of a backup or of another cluster",
+		Long: `Store all entries in FILE, or on standard input, and print how many they were. FILE is
+what node backup has saved, unpacked and no pipe, or a dump: a text with one entry per
+line, key, tab, value; what stands in double quotes has escapes. That is how range and
+prefix print them with --limit 0 --output plain, cluster prove with --dump, and
+--dump-store with -dump-values, also that of the OCaml Arakoon. The last line says how
+many entries there are: a dump that was cut short is refused.
+
+Entries are sent about a megabyte at a time. What the cluster holds besides stays. If
+it ends early, load the same file again: what was stored is stored once more.
+--timeout counts for each megabyte.`,
+		Example: `  arakoon load /backup/ricky-1.db
+  arakoon range --config old.ini --limit 0 --output plain > all.tsv
+  arakoon load --config new.ini all.tsv`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 || args[0] == "-" {
+				return a.load(cmd.Context(), "standard input", a.input(), func(int) {})
+			}
+			f, err := os.Open(args[0])
+			if err != nil {
+				return err
+			}
+			defer func() { _ = f.Close() }() // it was only read
+			var begin [8]byte
+			if n, _ := f.ReadAt(begin[:], 0); tree.HasMagic(begin[:n]) { // a pipe can't be a store
+				return a.load(cmd.Context(), args[0], a.dumpOfStore(args[0]), func(int) {})
+			}
+			if err := checkWhole(f); err != nil {
+				return fmt.Errorf("%s: %w; nothing is stored", args[0], err)
+			}
+			return a.load(cmd.Context(), args[0], f, a.readProgress(f))
+		},
+	}
+}
+
+// dumpOfStore is the dump of a store's file, as --dump-store prints it.
+func (a *app) dumpOfStore(path string) io.Reader {
+	r, w := io.Pipe()
+	go func() {
+		f, err := a.openStore([]string{path}, "")
+		if err == nil {
+			defer f.Close()
+			text := bufio.NewWriter(w)
+			err = errors.Join(dumpAsArakoon(text, a.stderr, f, true), text.Flush())
+		}
+		if errors.Is(err, errIntegrity) { // the dump says so itself
+			err = nil
+		}
+		_ = w.CloseWithError(err) // it never fails
+	}()
+	return r
+}
+
+// readProgress shows how much of a file has been read.
+func (a *app) readProgress(f *os.File) func(done int) {
+	info, err := f.Stat()
+	if err != nil || info.Size() == 0 {
+		return func(int) {}
+	}
+	tell := a.progress("MiB", 1<<20)
+	return func(done int) { tell(done, int(info.Size())) }
+}
+
+// refuseBinaryInput returns an error with advice if the input is compressed or a backup.
+func refuseBinaryInput(in *bufio.Reader) error {
+	begin, _ := in.Peek(8) // an error comes again when it is read
+	for magic, unpack := range map[string]string{"\x1f\x8b": "gunzip", "(\xb5/\xfd": "unzstd", "\xfd7zXZ": "unxz", "BZh91AY&": "bunzip2"} {
+		if bytes.HasPrefix(begin, []byte(magic)) {
+			return fmt.Errorf("it is compressed: unpack it first (%s)", unpack)
+		}
+	}
+	if tree.HasMagic(begin) {
+		return errors.New("it is a backup, which can't be read from a pipe: write it to a file, and load that")
+	}
+	return nil
+}
+
+// load stores the entries that in has.
+func (a *app) load(ctx context.Context, name string, in io.Reader, tell func(read int)) error {
+	cfg, err := a.clientConfig()
+	if err != nil {
+		return err
+	}
+	c, err := a.newClient(cfg)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }() // every answer that counts has been read
+	l := loader{a: a, c: c}
+	text := bufio.NewReader(in)
+	if err := refuseBinaryInput(text); err != nil {
+		return fmt.Errorf("%s: %w; nothing is stored", name, err)
+	}
+	lines := bufio.NewScanner(text)
+	lines.Buffer(nil, maxEntryLine)
+	lines.Split(wholeLines)
+	read := 0
+	n := 1
+	for ; lines.Scan(); n++ {
+		read += len(lines.Bytes()) + 1
+		if err := l.addLine(ctx, lines.Text()); err != nil {
+			return fmt.Errorf("%s:%d: %w; %d entries are stored", name, n, err, l.stored)
+		}
+		tell(read)
+	}
+	if err := lines.Err(); err != nil {
+		if errors.Is(err, bufio.ErrTooLong) {
+			err = fmt.Errorf("the line is longer than %s, so it is no entry", size(maxEntryLine))
+		}
+		return fmt.Errorf("%s:%d: %w; %d entries are stored", name, n, err, l.stored)
+	}
+	err = l.flush(ctx)
+	if err == nil && l.dump.inside {
+		err = errTruncatedDump
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w; %d entries are stored", name, err, l.stored)
+	}
+	if warning := l.dump.finalWarning(); warning != "" {
+		fmt.Fprintf(a.stderr, "warning: %s: %s\n", name, warning)
+	}
+	if a.isJSON() {
+		err = a.json(object{"stored": l.stored})
+	} else {
+		_, err = fmt.Fprintln(a.stdout, l.stored)
+	}
+	if err == nil && l.dump.damaged {
+		err = &silentError{errIntegrity}
+	}
+	return err
+}
+
+// wholeLines is bufio.ScanLines, but a last line without an end is an error: what is
+// left of a value in a file that was cut short looks like a value.
+func wholeLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
+	if atEOF && len(data) > 0 && !bytes.Contains(data, []byte("\n")) {
+		return 0, nil, errors.New("the last line has no end: the file was cut short")
+	}
+	return bufio.ScanLines(data, atEOF)
+}
+
+// loader gathers entries and sends them together.
+type loader struct {
+	a       *app
+	c       *client.Client
+	steps   *client.Sequence
+	entries int // in steps
+	bytes   int // of them
+	stored  int
+	dump    dumpReader
+}
+
+// dumpHead is what --dump-store prints before the entries.
+var dumpHead = regexp.MustCompile(`^(i|master|routing|interval|cluster_id) ?:[^\t]*$`)
+
+func (l *loader) addLine(ctx context.Context, line string) error {
+	if l.stored+l.entries == 0 && dumpHead.MatchString(line) {
+		return nil
+	}
+	if delimiter, err := l.dump.trackLine(l.a, line); delimiter {
+		return err
+	}
+	k, v, found := strings.Cut(line, "\t")
+	if !found {
+		return &usageError{"no tab between key and value; write the entries with --output plain"}
+	}
+	key, err := l.a.parseWord(k)
+	if err != nil {
+		return err
+	}
+	value, err := l.a.parseWord(v)
+	if err != nil {
+		return err
+	}
+	if l.entries == loadEntries || l.entries > 0 && l.bytes+len(value) > loadBytes {
+		if err := l.flush(ctx); err != nil {
+			return err
+		}
+	}
+	if l.steps == nil {
+		l.steps = client.NewSequence()
+	}
+	l.steps.Set(string(key), value)
+	l.entries++
+	l.bytes += len(key) + len(value)
+	return nil
+}
+
+// flush stores what was gathered. Whether a try that nobody answered was carried out
+// doesn't matter: the same values are stored once more.
+func (l *loader) flush(ctx context.Context) error {
+	if l.entries == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, l.a.flags.timeout)
+	defer cancel()
+	err := l.c.Apply(ctx, l.steps)
+	for errors.Is(err, client.ErrOutcomeUnknown) && ctx.Err() == nil {
+		err = l.c.Apply(ctx, l.steps)
+	}
+	if err != nil {
+		return err
+	}
+	l.stored += l.entries
+	l.steps, l.entries, l.bytes = nil, 0, 0
+	return nil
+}
+
+// parseWord reads a key or value as show and Arakoon's --dump-store write it.
+func (a *app) parseWord(s string) ([]byte, error) {
+	if a.flags.hex || a.flags.base64 || !strings.HasPrefix(s, `"`) {
+		return a.argument(s)
+	}
+	b, ok := unquoteAny(s)
+	if !ok {
+		return nil, &usageError{fmt.Sprintf("%.40s: a word in double quotes doesn't end, or has a wrong escape", s)}
+	}
+	return b, nil
+}

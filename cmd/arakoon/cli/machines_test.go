@@ -1,0 +1,180 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
+)
+
+// machines are those of the operations page: each is a directory and a loopback address.
+// Commands, files and outputs are in the page's terms.
+type machines struct {
+	t          *testing.T
+	dir        string
+	here, page *strings.Replacer // from the page's terms, and back
+	servers    map[string]*exec.Cmd
+	services   map[string]string // what a machine's service runs; absent: its node of /etc/arakoon.ini
+	exports    map[string]string // what each machine's shell begins with
+}
+
+// commandTimeout ends a command that would wait for ever.
+const commandTimeout = time.Minute
+
+func newMachines(t *testing.T) *machines {
+	ports, err := cluster.FreePorts(3)
+	require.NoError(t, err)
+	here := []string{"192.168.1.", fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), rand.IntN(250)), "/etc/arakoon.ini", "./arakoon.ini", "/var/lib/arakoon", "./data",
+		"/etc/arakoon-tls", "./arakoon-tls"}
+	for i, port := range ports {
+		for _, format := range []string{":%d", "_port = %d"} {
+			here = append(here, fmt.Sprintf(format, 4000+10*i), fmt.Sprintf(format, port))
+		}
+	}
+	page := make([]string, len(here))
+	for i := range here {
+		page[i^1] = here[i]
+	}
+	m := &machines{t: t, dir: t.TempDir(), here: strings.NewReplacer(here...), page: strings.NewReplacer(page...), servers: map[string]*exec.Cmd{}, exports: map[string]string{}, services: map[string]string{}}
+	t.Cleanup(func() {
+		for name := range m.servers {
+			m.powerOff(name)
+		}
+	})
+	return m
+}
+
+// nodeSection is that of arakoon_N, on machine m1N.
+func nodeSection(n int) string {
+	return fmt.Sprintf("[arakoon_%d]\nip = 192.168.1.1%[1]d\nclient_port = 4000\nmessaging_port = 4010\nadmin_port = 4020\nadmin_ip = 192.168.1.1%[1]d\n"+
+		"home = /var/lib/arakoon\nlog_level = info\n", n)
+}
+
+// fileOf is a configuration with further lines of [global], and these voters.
+func fileOf(global string, nodes ...int) string {
+	var names, sections []string
+	for _, n := range nodes {
+		names, sections = append(names, fmt.Sprint("arakoon_", n)), append(sections, nodeSection(n))
+	}
+	return "[global]\ncluster = " + strings.Join(names, ", ") + "\ncluster_id = ricky\nlease_period = 1\ntlog_max_size = 1048576\n" + global + strings.Join(sections, "")
+}
+
+func machineOf(n int) string { return fmt.Sprint("m1", n) }
+
+// give gives machines a file.
+func (m *machines) give(file string, nodes ...int) {
+	for _, n := range nodes {
+		m.ok(machineOf(n), "cat > /etc/arakoon.ini <<EOF\n"+file+"EOF")
+	}
+}
+
+// boot starts nodes with a file, and waits until they answer.
+func (m *machines) boot(file string, nodes ...int) {
+	m.give(file, nodes...)
+	for _, n := range nodes {
+		m.ok(machineOf(n), "mkdir -p /var/lib/arakoon")
+		m.start(machineOf(n), fmt.Sprint("arakoon server --node arakoon_", n))
+	}
+	for _, n := range nodes {
+		m.ok(machineOf(n), fmt.Sprintf("until arakoon ping arakoon_%d; do sleep 1; done", n))
+	}
+}
+
+// found starts a cluster that has a key, and returns its line cluster_incarnation.
+func (m *machines) found(file string, nodes ...int) string {
+	m.boot(file, nodes...)
+	m.ok(machineOf(nodes[0]), "until arakoon set colour green; do sleep 1; done")
+	return m.ok(machineOf(nodes[0]), "until arakoon status | grep ^cluster_incarnation; do sleep 1; done")
+}
+
+// remoteShell stands in for ssh, scp and a missing curl. All machines have the same paths, so one of this machine's
+// directory becomes one of the other's.
+const remoteShell = `chown() { :; }
+command -v curl > /dev/null || curl() { curl-stand-in "$@"; }
+ssh() { mkdir -p "../$1" && (cd "../$1" && shift && "$@"); }
+scp() {
+	for to; do :; done
+	machine=${to%:*}
+	mkdir -p "../$machine"
+	for from; do
+		[ "$from" = "$to" ] || cp "$from" "../$machine/${to#*:}"
+	done
+	case $to in *.ini) sed -i "s,$PWD/,${PWD%/*}/$machine/," "../$machine/${to#*:}" ;; esac
+}
+`
+
+func (m *machines) command(ctx context.Context, machine, line string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "sh", "-ec", remoteShell+strings.ReplaceAll(m.here.Replace(m.exports[machine]+line), "sleep 1", "sleep 0.1"))
+	cmd.Dir, cmd.WaitDelay = filepath.Join(m.dir, machine), time.Second
+	cmd.Env = append(os.Environ(), "ARAKOON_CONFIG=./arakoon.ini", "GORACE=atexit_sleep_ms=0")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	require.NoError(m.t, os.MkdirAll(cmd.Dir, 0o755))
+	return cmd
+}
+
+// run returns all that a line of the shell prints, and its exit code.
+func (m *machines) run(machine, line string) (string, int) {
+	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
+	defer cancel()
+	cmd := m.command(ctx, machine, line)
+	out, _ := cmd.CombinedOutput() // the code tells
+	return m.page.Replace(strings.ReplaceAll(string(out), cmd.Dir, ".")), cmd.ProcessState.ExitCode()
+}
+
+func (m *machines) ok(machine, line string) string {
+	m.t.Helper()
+	return m.exits(exitOK, machine, line)
+}
+
+func (m *machines) exits(code int, machine, line string) string {
+	m.t.Helper()
+	out, got := m.run(machine, line)
+	if got != code {
+		state, _ := m.run(machine, "arakoon status || true; arakoon member ls || true; tail ../*/data/*.log")
+		m.t.Fatalf("%s$ %s: exit code %d, want %d\n%s\n%s", machine, line, got, code, out, state)
+	}
+	return out
+}
+
+func (m *machines) start(machine, line string) {
+	require.Nil(m.t, m.servers[machine])
+	cmd := m.command(context.Background(), machine, "exec "+line)
+	cmd.Stderr = m.t.Output()
+	require.NoError(m.t, cmd.Start())
+	m.servers[machine] = cmd
+}
+
+// restart stops a machine's node as a service manager does, and starts it again.
+func (m *machines) restart(machine string) {
+	cmd := m.servers[machine]
+	delete(m.servers, machine)
+	require.NoError(m.t, cmd.Process.Signal(syscall.SIGTERM))
+	require.NoError(m.t, cmd.Wait())
+	m.startService(machine)
+}
+
+// startService returns when the node answers, as a service manager does that is notified.
+func (m *machines) startService(machine string) {
+	node := "arakoon_" + strings.TrimPrefix(machine, "m1")
+	m.start(machine, cmp.Or(m.services[machine], "arakoon server --node "+node))
+	m.ok(machine, "until arakoon ping "+node+"; do sleep 1; done")
+}
+
+func (m *machines) powerOff(machine string) {
+	cmd := m.servers[machine]
+	delete(m.servers, machine)
+	_ = cmd.Process.Kill() // it may have ended
+	require.EqualError(m.t, cmd.Wait(), "signal: killed", "the node on %s ended by itself", machine)
+}

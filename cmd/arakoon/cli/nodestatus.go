@@ -1,0 +1,198 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/ini"
+)
+
+// watchEvery is how often --watch looks.
+const watchEvery = 2 * time.Second
+
+func (a *app) nodeStatusVerb() *cobra.Command {
+	var watch bool
+	c := &cobra.Command{
+		Use:   "status [NODE...]",
+		Short: "print what nodes are doing",
+		Long: `Print role, indexes, lag and background work of the named nodes, or of all, as their
+admin ports tell: every job with percent, rate and the time it will still take. Of a node
+whose admin port can't be reached from here there is less to tell. With --watch again and again until ctrl-C. If a node doesn't answer the exit code is 5.`,
+		Example: `  arakoon node status
+  arakoon node status arakoon_1 --watch
+  arakoon node status -o json`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.withMembers(cmd.Context(), args, func(_ context.Context, c *client.Client, cfg *ini.Config) error {
+				nodes, err := chosenNodes(cfg, args)
+				if err != nil {
+					return err
+				}
+				ask := func() []nodeStatus {
+					ctx, cancel := context.WithTimeout(cmd.Context(), a.flags.timeout)
+					defer cancel()
+					return nodeStatuses(ctx, c, cfg, nodes, true)
+				}
+				if watch {
+					return a.watchNodes(cmd.Context(), ask)
+				}
+				return a.printNodes(ask())
+			})
+		},
+	}
+	c.Flags().BoolVar(&watch, "watch", false, "look again every two seconds")
+	return c
+}
+
+// chosenNodes are the named nodes, or all.
+func chosenNodes(cfg *ini.Config, names []string) ([]*ini.Node, error) {
+	var nodes []*ini.Node
+	for i := range cfg.Nodes {
+		if n := &cfg.Nodes[i]; len(names) == 0 || slices.Contains(names, n.Name) {
+			nodes = append(nodes, n)
+		}
+	}
+	for _, name := range names {
+		if cfg.Node(name) == nil {
+			return nil, &usageError{fmt.Sprintf("no node %s in the configuration, which has %v", name, cfg.Names())}
+		}
+	}
+	return nodes, nil
+}
+
+func (a *app) watchNodes(ctx context.Context, ask func() []nodeStatus) error {
+	tick := time.NewTicker(watchEvery)
+	defer tick.Stop()
+	for {
+		answers := ask()
+		if ctx.Err() != nil {
+			return nil // ctrl-C ends it well
+		}
+		if isTerminal(a.stdout) && !a.isJSON() {
+			fmt.Fprint(a.stdout, "\x1b[H\x1b[2J")
+		}
+		var quiet *silentError
+		if err := a.printNodes(answers); err != nil && !errors.As(err, &quiet) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+	}
+}
+
+func (a *app) printNodes(answers []nodeStatus) error {
+	var failed error
+	var list []object
+	t := a.table("NODE", "ROLE", "MASTER", "ACCEPTED", "COMMIT", "APPLIED", "LAG", "NOTE")
+	for i := range answers {
+		n := &answers[i]
+		if n.err != nil {
+			failed = &silentError{fmt.Errorf("a node doesn't answer: %w", client.ErrUnavailable)}
+			var usage *usageError
+			if errors.As(n.err, &usage) {
+				failed = &silentError{n.err}
+			}
+			list = append(list, object{"name": n.page.Name, "error": errorText(n.err)})
+			if err := t.row(n.page.Name, "-", "-", "-", "-", "-", "-", errorText(n.err)); err != nil {
+				return err
+			}
+			continue
+		}
+		list = append(list, statusObject(n))
+		if err := t.row(nodeCells(n)...); err != nil {
+			return err
+		}
+	}
+	if a.isJSON() {
+		return errors.Join(a.jsonList("nodes", list), failed)
+	}
+	return errors.Join(t.end(), a.printJobs(answers), failed)
+}
+
+func nodeCells(s *nodeStatus) []string {
+	p := &s.page
+	role := p.Role
+	if p.Serving {
+		role += ", serving"
+	}
+	master := p.Master
+	if master == "" {
+		master = "-"
+	}
+	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
+	if !s.fromAdminPort {
+		return []string{p.Name, role, master, "-", "-", number(p.Applied), "-", ""}
+	}
+	return []string{p.Name, role, master, number(p.Last), number(p.Commit), number(p.Applied), number(p.Lag), notes(p)}
+}
+
+// notes says what an operator should know of a node, most urgent first.
+func notes(p *admin.StatusPage) string {
+	var list []string
+	add := func(on bool, text string) {
+		if on {
+			list = append(list, text)
+		}
+	}
+	add(p.Waiting != "", p.Waiting)
+	add(p.Votes != "" && (p.Serving || p.Master == "" && p.Vote == core.VoteCounts.String()), p.Votes)
+	add(p.Disk.LostFile != "", p.Disk.LostFile)
+	add(p.Disk.Full, "disk full")
+	add(p.Disk.Low && !p.Disk.Full, "disk nearly full: only deletes are accepted")
+	for _, h := range p.Hanging {
+		add(true, h.String())
+	}
+	add(p.Store.FailedReads > 0, "the store is damaged")
+	add(len(p.Log.Damage) > 0, "the log is damaged")
+	for _, port := range slices.Sorted(maps.Keys(p.Connections)) {
+		c := p.Connections[port]
+		add(c.Open >= c.Slots, fmt.Sprintf("all %d places of the %s port are taken, %d by %s", c.Slots, port, c.TopOriginOpen, c.TopOrigin))
+	}
+	for _, dc := range p.Waived {
+		add(true, dc+" is waived")
+	}
+	add(p.ReadOnly, "read-only")
+	add(p.Witness, "witness")
+	return strings.Join(slices.Concat(list, p.PeerTrouble, p.Differences), "; ")
+}
+
+// printJobs prints the background work of all nodes, if there is any.
+func (a *app) printJobs(answers []nodeStatus) error {
+	jobs := 0
+	for i := range answers {
+		jobs += len(answers[i].page.Jobs)
+	}
+	if jobs == 0 {
+		return nil
+	}
+	if a.flags.output == outputTable {
+		fmt.Fprintln(a.stdout)
+	}
+	t := a.table("NODE", "JOB", "DONE", "OF", "PERCENT", "PER SECOND", "LEFT")
+	for i := range answers {
+		for _, j := range answers[i].page.Jobs {
+			left := "-"
+			if j.ETA > 0 {
+				left = time.Duration(j.ETA * float64(time.Second)).Round(time.Second).String()
+			}
+			if err := t.row(answers[i].page.Name, j.Job, strconv.FormatUint(j.Done, 10), strconv.FormatUint(j.Total, 10),
+				fmt.Sprintf("%.0f", j.Percent), fmt.Sprintf("%.0f", j.Rate), left); err != nil {
+				return err
+			}
+		}
+	}
+	return t.end()
+}

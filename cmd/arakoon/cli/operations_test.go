@@ -1,0 +1,126 @@
+package cli
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// typed is a command of a transcript, and what the page says that it prints.
+type typed struct{ machine, line, output string }
+
+var prompt = regexp.MustCompile(`^(m\d+)\$ (.*)`)
+
+// transcript reads the code blocks below a heading of the pages for operators.
+func transcript(t *testing.T, heading string) (all []typed) {
+	var pages []byte
+	for _, name := range []string{"operations.md", "security.md", "install.md"} {
+		page, err := os.ReadFile("../../../docs/" + name)
+		require.NoError(t, err)
+		pages = append(pages, page...)
+	}
+	_, text, _ := strings.Cut(string(pages), "\n### "+heading+"\n")
+	text, _, _ = strings.Cut(text, "\n#")
+	for _, block := range regexp.MustCompile(`(?m)^    (.*)`).FindAllStringSubmatch(text, -1) {
+		if command := prompt.FindStringSubmatch(block[1]); command != nil {
+			all = append(all, typed{machine: command[1], line: command[2]})
+		} else if last := &all[len(all)-1]; strings.Contains(last.line, "<<EOF") && !strings.HasSuffix(last.line, "\nEOF") {
+			last.line += "\n" + block[1]
+		} else {
+			last.output += block[1] + "\n"
+		}
+	}
+	require.NotEmpty(t, all, heading)
+	return all
+}
+
+// steady leaves out of an output what differs from run to run: instances, disks, dates, progress, blanks.
+func steady(output string) string {
+	output = regexp.MustCompile(`(?m)instance \d+|until [-\d]{10}|\b[0-9a-f]{8}\b|^waiting: .*\n| +$`).ReplaceAllString(output, "")
+	return regexp.MustCompile(` +`).ReplaceAllString(output, " ")
+}
+
+func (m *machines) replay(heading string) {
+	for _, c := range transcript(m.t, heading) {
+		switch line, background := strings.CutSuffix(c.line, " &"); {
+		case strings.Contains(line, "poweroff"):
+			m.powerOff(c.machine)
+		case line == "systemctl enable --now arakoon":
+			m.startService(c.machine)
+		case line == "systemctl restart arakoon":
+			m.restart(c.machine)
+		case strings.Contains(line, "install "): // every machine has the one build that there is; make package and make upgrade have two
+		case strings.HasPrefix(line, "export "):
+			m.exports[c.machine] += "unset ARAKOON_CONFIG; " + line + "; "
+		case background:
+			m.start(c.machine, line)
+		default:
+			m.expect(c)
+		}
+	}
+}
+
+// expect runs a command. One that only looks may be repeated: people type more slowly.
+func (m *machines) expect(c typed) {
+	got := m.ok(c.machine, c.line)
+	for end := time.Now().Add(commandTimeout); c.line == "arakoon member ls" && steady(got) != steady(c.output) && time.Now().Before(end); {
+		got = m.ok(c.machine, "sleep 1; "+c.line)
+	}
+	require.Equal(m.t, steady(c.output), steady(got), "%s$ %s", c.machine, c.line)
+}
+
+// threeMachines is where each case begins.
+func threeMachines(t *testing.T, file string) *machines {
+	t.Parallel()
+	m := newMachines(t)
+	incarnation := m.found(file, 0, 1, 2)
+	m.give(strings.Replace(file, "[global]\n", "[global]\n"+incarnation, 1), 0, 1, 2)
+	return m
+}
+
+// survives shows that the new votes count: the cluster goes on without a founder.
+func (m *machines) survives(machine string) {
+	m.powerOff(machine)
+	require.Equal(m.t, "green\n", m.ok("m10", "arakoon get colour"))
+	m.ok("m10", "until arakoon set colour blue; do sleep 1; done")
+}
+
+func TestOperations_ADeadDisk(t *testing.T) {
+	m := threeMachines(t, fileOf("", 0, 1, 2))
+	m.powerOff("m11")
+	m.ok("m11", "rm -r data")
+	m.replay("A dead disk")
+	m.survives("m12")
+}
+
+func TestOperations_AnotherAddress(t *testing.T) {
+	m := threeMachines(t, fileOf("", 0, 1, 2))
+	m.replay("Another address")
+	m.ok("m11", "arakoon node checkpoint arakoon_1") // by the old file
+	m.survives("m12")
+}
+
+func TestOperations_MoreMembers(t *testing.T) {
+	m := threeMachines(t, fileOf("", 0, 1, 2))
+	m.replay("More members")
+	m.survives("m12")
+}
+
+// The log no longer begins at 1, so north gets a snapshot.
+func TestOperations_ADatacentreMoved(t *testing.T) {
+	m := threeMachines(t, strings.NewReplacer("0]\n", "0]\ndatacentre = east\n", "1]\n", "1]\ndatacentre = east\n", "2]\n", "2]\ndatacentre = west\n").
+		Replace(fileOf("quorum_rule = locality\ntlog_max_entries = 4\nlog_retention = 0\n", 0, 1, 2)))
+	m.ok("m10", `for n in 0 1 2; do until ! ls ../m1$n/data | grep -q '^001\.'; do
+		for i in 1 2 3 4; do arakoon set shape round || true; done; arakoon node collapse arakoon_$n --leave 1; done; done`)
+	m.replay("A datacentre moved")
+	m.ok("m10", `arakoon node status arakoon_5 -o json | grep '"installed":[1-9]'`)
+	m.survives("m11")
+	m.powerOff("m15")
+	proof := m.ok("m15", "arakoon cluster prove north --dump -")
+	require.Contains(t, proof, "colour\tblue\nshape\tround\n")
+	require.Contains(t, m.exits(exitIntegrity, "m12", "arakoon cluster prove west"), "no voter of the cluster is in datacentre west")
+}

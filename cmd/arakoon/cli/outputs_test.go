@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
+)
+
+// TestANodeOutlivesItsOutputs: whoever takes what a node prints may go, stop or run out
+// of room; the node starts, serves, and ends cleanly all the same.
+func TestANodeOutlivesItsOutputs(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		out  func(t *testing.T) *os.File
+		sh   string // started with
+	}{
+		{name: "the reader has gone", out: func(t *testing.T) *os.File {
+			r, w := pipe(t)
+			require.NoError(t, r.Close())
+			return w
+		}},
+		{name: "the reader has stopped", out: fullPipe},
+		{name: "no room", out: func(t *testing.T) *os.File {
+			f, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
+			require.NoError(t, err)
+			return f
+		}},
+		{name: "closed descriptors", out: func(*testing.T) *os.File { return nil }, sh: `exec "$@" <&- >&- 2>&-`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			dir := t.TempDir()
+			_, err := oneNode(dir)
+			require.NoError(t, err)
+			config := filepath.Join(dir, "one.ini")
+			text, err := os.ReadFile(config)
+			require.NoError(t, err)
+			// A line that nobody knows is warned about before anything else.
+			require.NoError(t, os.WriteFile(config, append(text, "log_sinks = console:\nfrobnicate = 1\n"...), 0o600))
+			if c.sh == "" {
+				c.sh = `exec "$@"`
+			}
+			node := exec.Command("sh", "-c", c.sh, "sh", "arakoon", "server", "--config", config, "--node", "n0")
+			if out := c.out(t); out != nil {
+				node.Stdout, node.Stderr = out, out
+				defer func() { require.NoError(t, out.Close()) }()
+			}
+			require.NoError(t, node.Start())
+			t.Cleanup(func() { _ = node.Process.Kill() }) // where it hasn't ended
+			for _, s := range []os.Signal{syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGQUIT} {
+				out, err := exec.Command("arakoon", "--config", config, "set", "k", s.String()).CombinedOutput()
+				require.NoError(t, err, "the node serves no more: %s", out)
+				require.NoError(t, node.Process.Signal(s))
+			}
+			require.NoError(t, node.Process.Signal(syscall.SIGTERM))
+			require.NoError(t, node.Wait(), "a clean stop")
+		})
+	}
+}
+
+// TestACrashIsLogged: a node that crashes ends, whoever reads what it says, and its log
+// tells why.
+func TestACrashIsLogged(t *testing.T) {
+	dir := t.TempDir()
+	_, err := oneNode(dir)
+	require.NoError(t, err)
+	config, out := filepath.Join(dir, "one.ini"), fullPipe(t)
+	node := exec.Command("arakoon", "server", "--config", config, "--node", "n0")
+	node.Stdout, node.Stderr = out, out
+	require.NoError(t, node.Start())
+	t.Cleanup(func() { _ = node.Process.Kill() }) // where it hasn't ended
+	said, err := exec.Command("arakoon", "--config", config, "set", "k", "v").CombinedOutput()
+	require.NoError(t, err, "%s", said)
+	require.NoError(t, node.Process.Signal(syscall.SIGABRT)) // as an assertion that fails
+	require.Error(t, node.Wait())
+	log, err := os.ReadFile(filepath.Join(dir, "home", "n0.log"))
+	require.NoError(t, err)
+	require.Contains(t, string(log), "SIGABRT: abort")
+}
+
+// TestALogFileThatIsRemoved: a tool that rotates logs and tells nobody takes no later lines away.
+func TestALogFileThatIsRemoved(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "n0.log")
+	f, err := openLogFile(path)
+	require.NoError(t, err)
+	defer f.close()
+	for _, line := range []string{"before", "after"} {
+		_, err = f.Write([]byte(line))
+		require.NoError(t, err)
+		log, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.Equal(t, line, string(log))
+		require.NoError(t, os.Remove(path))
+	}
+}
+
+// fullPipe is a pipe that takes nothing more.
+func fullPipe(t *testing.T) *os.File {
+	_, w := pipe(t)
+	size, err := unix.FcntlInt(w.Fd(), unix.F_GETPIPE_SZ, 0)
+	require.NoError(t, err)
+	_, err = w.Write(make([]byte, size))
+	require.NoError(t, err)
+	return w
+}
+
+// pipe is a pipe whose ends are closed with the test.
+func pipe(t *testing.T) (r, w *os.File) {
+	r, w, err := os.Pipe()
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = r.Close() }) // some have closed it before
+	return r, w
+}

@@ -1,0 +1,43 @@
+package cli
+
+import (
+	"strconv"
+	"unicode/utf8"
+)
+
+// unquoteAny reads a word in double quotes with the escapes of Go or of OCaml. Where
+// three digits follow a backslash they are decimal, as OCaml writes them: Go's
+// quoting never makes any.
+func unquoteAny(s string) ([]byte, bool) {
+	if len(s) < 2 || s[0] != '"' || s[len(s)-1] != '"' {
+		return nil, false
+	}
+	s = s[1 : len(s)-1]
+	b := make([]byte, 0, len(s))
+	for s != "" {
+		switch {
+		case s[0] == '"':
+			return nil, false
+		case s[0] != '\\':
+			b, s = append(b, s[0]), s[1:]
+		case len(s) >= 4 && s[1] >= '0' && s[1] <= '9':
+			v, err := strconv.ParseUint(s[1:4], 10, 8)
+			if err != nil {
+				return nil, false
+			}
+			b, s = append(b, byte(v)), s[4:]
+		default:
+			r, multibyte, rest, err := strconv.UnquoteChar(s, '"')
+			if err != nil {
+				return nil, false
+			}
+			if multibyte {
+				b = utf8.AppendRune(b, r)
+			} else {
+				b = append(b, byte(r))
+			}
+			s = rest
+		}
+	}
+	return b, true
+}

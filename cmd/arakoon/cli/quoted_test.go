@@ -1,0 +1,30 @@
+package cli
+
+import (
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+)
+
+// Whatever this program or Arakoon's prints comes back as it was.
+func TestQuoted_ReadsGoAndOCamlEscapes(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		want := rapid.OneOf(rapid.SliceOf(rapid.Byte()), rapid.Map(rapid.String(), func(s string) []byte { return []byte(s) })).Draw(t, "bytes")
+		for _, s := range []string{strconv.Quote(string(want)), command.Quote(string(want)), (&app{}).show(want)} {
+			got, err := (&app{}).parseWord(s)
+			require.NoError(t, err, s)
+			require.Equal(t, string(want), string(got), s)
+		}
+	})
+}
+
+func TestQuoted_RefusesMalformedWords(t *testing.T) {
+	for _, s := range []string{`"`, `"a`, `"a"b"`, `"\"`, `"\q"`, `"\256"`, `"\12"`, `"\x1"`} {
+		_, ok := unquoteAny(s)
+		require.False(t, ok, s)
+	}
+}

@@ -1,0 +1,201 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/ini"
+)
+
+// maxScriptLine bounds a line of a sequence's script: Arakoon's request limit.
+const maxScriptLine = 32 << 20
+
+// maxScript bounds a script, in bytes: an update at its limit, every byte of it escaped.
+const maxScript = 4 * command.MaxUpdateBytes
+
+func (a *app) sequenceVerb() *cobra.Command {
+	return &cobra.Command{
+		Use:   "sequence [FILE]",
+		Short: "execute several updates, all or nothing",
+		Long: `Execute the steps in FILE, or on standard input, all or nothing. One step per line;
+words with blanks in them stand in double quotes, with \" \\ \n \t \xNN inside:
+
+  set KEY VALUE               replace KEY VALUE         assert KEY VALUE
+  delete KEY                  remove KEY                assert-absent KEY
+  delete-prefix PREFIX        user-function NAME [ARG]  assert-exists KEY
+  test-and-set KEY OLD NEW                              assert-range PREFIX KEY...
+
+A line that begins with # is a comment. delete fails on an absent key, remove does
+not. delete-prefix and assert-range look at the keys as they were before the
+sequence. A failed assertion ends with exit code 4, and nothing was changed.`,
+		Example: `  arakoon sequence <<'EOF'
+  assert colour green
+  set colour "light blue"
+  delete-prefix tmp/
+  EOF`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			s, err := a.readSequence(args)
+			if err != nil {
+				return err
+			}
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *ini.Config) error {
+				return a.printOutcome(c.Apply(ctx, s))
+			})
+		},
+	}
+}
+
+func (a *app) readSequence(args []string) (*client.Sequence, error) {
+	if len(args) == 0 || args[0] == "-" {
+		return a.parseSequence("standard input", a.input())
+	}
+	f, err := os.Open(args[0])
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	return a.parseSequence(args[0], f)
+}
+
+func (a *app) parseSequence(name string, r io.Reader) (*client.Sequence, error) {
+	s := client.NewSequence()
+	text := &io.LimitedReader{R: r, N: maxScript}
+	lines := bufio.NewScanner(text)
+	lines.Buffer(nil, maxScriptLine)
+	for n := 1; lines.Scan(); n++ {
+		words, err := splitWords(lines.Text())
+		if err == nil && len(words) > 0 {
+			err = a.step(s, words)
+		}
+		if s.Len() > command.MaxSteps {
+			err = fmt.Errorf("more than %d steps, which is the limit; send several sequences", command.MaxSteps)
+		}
+		if err != nil {
+			return nil, &usageError{fmt.Sprintf("%s:%d: %v", name, n, err)}
+		}
+	}
+	if err := lines.Err(); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	if text.N == 0 {
+		return nil, &usageError{fmt.Sprintf("%s has more than %s; a sequence is one update, of %s at most", name, size(maxScript), size(command.MaxUpdateBytes))}
+	}
+	if s.Len() == 0 {
+		return nil, &usageError{name + ": the sequence has no step"}
+	}
+	return s, nil
+}
+
+// steps gives the smallest and the largest number of arguments of each step.
+var steps = map[string]struct{ minArgs, maxArgs int }{
+	"set": {2, 2}, "replace": {2, 2}, "delete": {1, 1}, "remove": {1, 1}, "delete-prefix": {1, 1},
+	"assert": {2, 2}, "assert-absent": {1, 1}, "assert-exists": {1, 1}, "assert-range": {1, 1 << 20},
+	"test-and-set": {3, 3}, "user-function": {1, 2},
+}
+
+// step adds one line to the sequence.
+func (a *app) step(s *client.Sequence, words []string) error {
+	name, args := words[0], words[1:]
+	arity, known := steps[name]
+	switch {
+	case !known:
+		return fmt.Errorf("unknown step %q", name)
+	case len(args) < arity.minArgs || len(args) > arity.maxArgs:
+		return fmt.Errorf("%s: %d arguments", name, len(args))
+	}
+	b := make([][]byte, len(args))
+	for i, w := range args {
+		var err error
+		if b[i], err = a.argument(w); err != nil {
+			return err
+		}
+	}
+	key := string(b[0])
+	switch name {
+	case "set":
+		s.Set(key, b[1])
+	case "replace":
+		s.Replace(key, client.Some(b[1]))
+	case "remove":
+		s.Replace(key, client.None)
+	case "delete":
+		s.Delete(key)
+	case "delete-prefix":
+		s.DeletePrefix(key)
+	case "assert":
+		s.Assert(key, client.Some(b[1]))
+	case "assert-absent":
+		s.Assert(key, client.None)
+	case "assert-exists":
+		s.AssertExists(key)
+	case "test-and-set":
+		s.TestAndSet(key, client.Some(b[1]), client.Some(b[2]))
+	case "user-function":
+		arg := client.None
+		if len(b) == 2 {
+			arg = client.Some(b[1])
+		}
+		s.UserFunction(key, arg)
+	case "assert-range":
+		var keys []string
+		for _, k := range b[1:] {
+			keys = append(keys, string(k))
+		}
+		s.AssertRange(key, keys...)
+	}
+	return nil
+}
+
+// splitWords splits a line at blanks; double quotes keep blanks together.
+func splitWords(line string) ([]string, error) {
+	var words []string
+	for {
+		line = strings.TrimLeft(line, " \t")
+		switch {
+		case line == "" || line[0] == '#' && len(words) == 0:
+			return words, nil
+		case line[0] == '"':
+			word, rest, err := unquote(line)
+			if err != nil {
+				return nil, err
+			}
+			words, line = append(words, word), rest
+		default:
+			end := strings.IndexAny(line, " \t")
+			if end < 0 {
+				end = len(line)
+			}
+			words, line = append(words, line[:end]), line[end:]
+		}
+	}
+}
+
+var errQuote = errors.New(`a word in double quotes doesn't end, or has an escape other than \" \\ \n \t \xNN`)
+
+// unquote takes a quoted word from the beginning of s.
+func unquote(s string) (word, rest string, err error) {
+	end := 1
+	for ; end < len(s) && s[end] != '"'; end++ {
+		if s[end] == '\\' {
+			end++
+		}
+	}
+	if end >= len(s) || end+1 < len(s) && s[end+1] != ' ' && s[end+1] != '\t' {
+		return "", "", errQuote
+	}
+	b, ok := unquoteAny(s[:end+1])
+	if !ok {
+		return "", "", errQuote
+	}
+	return string(b), s[end+1:], nil
+}

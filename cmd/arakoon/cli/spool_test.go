@@ -1,0 +1,48 @@
+package cli
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// stuck is an output that takes nothing until it is told to go on.
+type stuck struct {
+	bytes.Buffer
+	asked chan struct{}
+	goOn  chan struct{}
+}
+
+func (s *stuck) Write(p []byte) (int, error) {
+	s.asked <- struct{}{}
+	<-s.goOn
+	return s.Buffer.Write(p)
+}
+
+// Limit: text that waits for an output of a node
+func TestSpool_LosesWhatDoesNotFit(t *testing.T) {
+	to := &stuck{asked: make(chan struct{}, 10), goOn: make(chan struct{})}
+	s := newSpool(to)
+	write := func(text string) {
+		n, err := s.Write([]byte(text))
+		require.NoError(t, err)
+		require.Equal(t, len(text), n)
+	}
+	write("first\n")
+	<-to.asked // and now it waits
+	line := strings.Repeat("x", 1023) + "\n"
+	for range spoolBytes / len(line) {
+		write(line)
+	}
+	write("one too many\n")
+	write("another\n")
+	close(to.goOn)
+	<-to.asked // all that waited is taken
+	write("last\n")
+	endSpools(s)
+	want := "first\n" + strings.Repeat(line, spoolBytes/len(line)) +
+		`{"level":"warning","msg":"lines are missing here: nobody took them","lines":2}` + "\nlast\n"
+	require.Equal(t, want, to.String())
+}

@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/docs"
+)
+
+func (a *app) versionVerb() *cobra.Command {
+	return &cobra.Command{
+		Use:     "version",
+		Short:   "print which build this is",
+		Long:    "Print which build this is: version, commit, time, machine, compiler and modules.",
+		Example: "  arakoon version",
+		Args:    cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			if a.isJSON() {
+				commit, built := revision()
+				return a.json(object{"version": docs.Version(), "commit": commit, "built": built, "machine": runtime.GOOS + "/" + runtime.GOARCH, "go": runtime.Version()})
+			}
+			_, err := fmt.Fprintf(a.stdout, "version: %s\n%s", docs.Version(), versionText())
+			return err
+		},
+	}
+}
+
+// revision says of which commit this build is, and when that was made.
+func revision() (commit, built string) {
+	commit, built = "unknown", "unknown"
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range info.Settings {
+			switch s.Key {
+			case "vcs.revision":
+				commit = s.Value
+			case "vcs.time":
+				built = s.Value
+			}
+		}
+	}
+	return commit, built
+}
+
+// versionText is what --version prints. Its first quoted word is the revision,
+// which scripts read.
+func versionText() string {
+	commit, built := revision()
+	var deps strings.Builder
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, d := range info.Deps {
+			fmt.Fprintf(&deps, "  %s %s\n", d.Path, d.Version)
+		}
+	}
+	return fmt.Sprintf("git_revision: %q\ncompiled: %q\nmachine: %q\ncompiler_version: %q\ndependencies:\n%s",
+		commit, built, runtime.GOOS+"/"+runtime.GOARCH, runtime.Version(), deps.String())
+}
