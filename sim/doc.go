@@ -26,6 +26,7 @@
 //	sim        checks that look into a node, and [Run], which puts all of these together
 //	replay     a run in a file; the smallest run that fails in the same way
 //	timeline   what a person wants to see of a run
+//	page       the same as a web page
 //	scenario   situations told step by step
 //	spectrace  runs as steps of the TLA+ specs
 //

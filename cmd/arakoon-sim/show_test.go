@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	simpage "github.com/openvstorage/arakoon-go/sim/page"
 )
 
 func TestShowPicksLines(t *testing.T) {
@@ -55,7 +57,7 @@ func TestPageOfAGoodRun(t *testing.T) {
 }
 
 // pageOf makes the page of a run and takes its data out again.
-func pageOf(t *testing.T, exit int, args ...string) (pageData, string) {
+func pageOf(t *testing.T, exit int, args ...string) (simpage.Data, string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "run.html")
 	code, out, errs := call(t, append(args, "--html", file)...)
@@ -67,7 +69,7 @@ func pageOf(t *testing.T, exit int, args ...string) (pageData, string) {
 	_, after, ok := strings.Cut(page, `<script id="data" type="application/json">`)
 	require.True(t, ok)
 	inside, _, _ := strings.Cut(after, "</script>")
-	var data pageData
+	var data simpage.Data
 	require.NoError(t, json.Unmarshal([]byte(inside), &data))
 	return data, page
 }

@@ -45,6 +45,7 @@ var ownRules = []ownRule{
 	{"sim", []string{"core", "core/disk/simdisk", "core/replica", "core/tlog", "kvstore", "kvstore/command", "kvstore/tree", "sim/choice", "sim/cluster", "sim/config", "sim/oracle", "sim/simnet", "sim/workload", "sim/trace", "sim/fault", "sim/rules"}, "checks that look into a node stand above it"},
 	{"sim/replay", []string{"core", "core/disk/simdisk", "core/replica", "sim", "sim/choice", "sim/cluster", "sim/config", "sim/oracle", "sim/simnet", "sim/workload"}, "it runs whole clusters, again and again, and never looks into one"},
 	{"sim/timeline", []string{"core", "core/frame", "kvstore/command", "model", "sim/cluster", "sim/config", "sim/oracle", "sim/simnet", "sim/workload", "sim/trace"}, "it listens to a run, and changes nothing"},
+	{"sim/page", []string{"sim/timeline"}, "it draws what a timeline has collected"},
 	{"sim/scenario", []string{"core", "core/disk/simdisk", "core/replica", "core/tlog", "kvstore", "kvstore/command", "sim", "sim/choice", "sim/cluster", "sim/config", "sim/oracle", "sim/trace"}, "situations are told with what a test of the simulator has"},
 	{"realnet/address", nil, "clients read addresses, too"},
 	{"realnet/certs", nil, "clients read certificates, too"},

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -49,6 +50,9 @@ type Config struct {
 	// Dial makes the connections. nil: a host name is looked up for each, and its last addresses serve
 	// while the DNS server is slow or down.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Rand spreads the pauses between attempts, and reads over nodes. The Client locks it for each
+	// use, and makes no secret with it. nil: a source with a random seed.
+	Rand rand.Source
 }
 
 // Node is one node of the cluster.
@@ -72,6 +76,7 @@ type Client struct {
 	cfg       Config
 	directory directory
 	finder    finder
+	random    *rand.Rand // for any goroutine
 
 	// localReadNode is asked first for reads that need no master.
 	localReadNode atomic.Pointer[node]
@@ -107,7 +112,10 @@ func New(cfg Config) (*Client, error) {
 	if cfg.Connections <= 0 {
 		cfg.Connections = DefaultConnections
 	}
-	c := &Client{cfg: cfg}
+	if cfg.Rand == nil {
+		cfg.Rand = rand.NewPCG(rand.Uint64(), rand.Uint64())
+	}
+	c := &Client{cfg: cfg, random: rand.New(&lockedSource{source: cfg.Rand})}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	if cfg.Dial == nil {
 		c.cfg.Dial = address.NewResolver(c.ctx).Dial(net.Dialer{Control: setUserTimeout})

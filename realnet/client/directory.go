@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -68,11 +67,11 @@ func (d *directory) readers() []*node {
 			others = append(others, n)
 		}
 	}
-	return slices.Concat(shuffled(chosen), shuffled(others), left)
+	return slices.Concat(d.shuffled(chosen), d.shuffled(others), left)
 }
 
-func shuffled(nodes []*node) []*node {
-	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+func (d *directory) shuffled(nodes []*node) []*node {
+	d.client.random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	return nodes
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -23,7 +24,7 @@ func (c *Client) backOff(ctx context.Context, n int) error {
 		return ctx.Err()
 	}
 	d := min(minBackoff<<min(n-1, 10), maxBackoff)
-	d = d/2 + time.Duration(rand.Int64N(int64(d)))
+	d = d/2 + time.Duration(c.random.Int64N(int64(d)))
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
@@ -34,6 +35,19 @@ func (c *Client) backOff(ctx context.Context, n int) error {
 	case <-c.ctx.Done():
 		return ErrClosed
 	}
+}
+
+// lockedSource lets many goroutines draw from one source.
+type lockedSource struct {
+	mu     sync.Mutex
+	source rand.Source
+}
+
+// Uint64 implements rand.Source.
+func (s *lockedSource) Uint64() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.source.Uint64()
 }
 
 // request is one call's request, encoded.

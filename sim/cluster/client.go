@@ -375,7 +375,11 @@ func (n *Node) answered(r *Request) {
 
 // Answer passes a replica's answer on to its client.
 func (n *Node) Answer(a *replica.Answer) {
-	r := a.Tag.(*Request)
+	r, own := a.Tag.(*Request)
+	if !own {
+		n.W.Script.Answered(n, *a)
+		return
+	}
 	if a.Progress != nil {
 		return // more is to come
 	}

@@ -26,6 +26,9 @@ func (n *Node) openStore(d disk.Disk) (*machine, error) {
 	}
 	opts := StoreOptions(&n.W.Opts, d, n.cache)
 	opts.MemtablesPerPoint = 1 + uint64(n.Seat)%3 // some nodes have little memory
+	if change := n.W.Script.Store; change != nil {
+		change(&opts)
+	}
 	s, err := kvstore.Open(opts)
 	if err != nil {
 		return nil, err

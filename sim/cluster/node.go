@@ -80,6 +80,7 @@ const (
 	inOrder
 	inTimer
 	inLocal
+	inCall
 )
 
 // Input is what waits for the next turn of a process.
@@ -88,6 +89,7 @@ type Input struct {
 	Env  core.Envelope
 	Req  *Request
 	job  *RunningJob
+	call func(*replica.Replica, core.Time)
 }
 
 // NewNode makes a machine that has never run.
@@ -224,6 +226,9 @@ func (n *Node) Enqueue(in Input) {
 	n.Inbox = append(n.Inbox, in)
 	n.turnSoon()
 }
+
+// Call has the next turn of the process run f, for clients that are not the world's own.
+func (n *Node) Call(f func(*replica.Replica, core.Time)) { n.Enqueue(Input{Kind: inCall, call: f}) }
 
 // turnSoon makes sure that there is a turn.
 func (n *Node) turnSoon() {
@@ -392,6 +397,8 @@ func (n *Node) take(in *Input) {
 		}
 	case inOrder:
 		in.Req.Order(n.Replica, now, in.Req)
+	case inCall:
+		in.call(n.Replica, now)
 	case inTimer:
 	default:
 		panic("sim: unknown input")

@@ -38,4 +38,8 @@ type script struct {
 	Starts, Started func(*Node)
 	// died takes over when a process has died inside a disk operation.
 	Died func(*Node)
+	// Store changes the options of a store that is opened.
+	Store func(*kvstore.Options)
+	// Answered takes the answers to what was asked through Node.Call.
+	Answered func(*Node, replica.Answer)
 }

@@ -87,7 +87,7 @@ func (s *Stats) Add(o Stats) {
 	s.Overlaps += o.Overlaps
 }
 
-// maxEvents bounds a run: what needs more is a storm (liveness).
+// maxEvents bounds a run without a higher Limit: what needs more is a storm (liveness).
 const maxEvents = 3_000_000
 
 // StartAll starts a process on every node.
@@ -138,7 +138,7 @@ func (w *World) loop(t int64) {
 		e, _ := w.Pop()
 		w.Now = e.At
 		w.Stats.Events++
-		if w.Stats.Events > maxEvents {
+		if w.Stats.Events > max(maxEvents, w.Limit) {
 			w.failAndEnd("liveness", "the cluster makes a storm: %d events by now, more than any run needs", w.Stats.Events)
 			return
 		}
