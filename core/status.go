@@ -66,6 +66,20 @@ func (n *Node) Master() Seat {
 	}
 }
 
+// MasterUntil returns until when Master names the same node if no message comes; 0 if it names none.
+func (n *Node) MasterUntil() Time {
+	switch {
+	case n.Master() == NoSeat:
+		return 0
+	case n.proposer.role == RoleMaster:
+		return n.lease.end
+	case n.votes():
+		return n.lease.grantEnd
+	default:
+		return max(n.lease.grantEnd, n.lease.heardMasterUntil)
+	}
+}
+
 // HeardCommit returns the highest instance that anybody said is chosen.
 func (n *Node) HeardCommit() Instance {
 	heard := n.learner.commit

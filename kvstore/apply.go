@@ -5,6 +5,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/history"
 )
 
 // Apply implements core.StateMachine: one result per update of a batch, none for control
@@ -32,6 +33,7 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 		return nil, s.applyErr
 	}
 	s.applied = i
+	s.changes.EndInstance()
 	s.countWrites(v, updates)
 	if s.isFreezePoint(v) {
 		s.onFreezePoint()
@@ -188,6 +190,10 @@ func (s *Store) Applied() core.Instance { return s.applied }
 
 // Chain returns the apply chain after the last Apply. It must not be called during Apply.
 func (s *Store) Chain() Chain { return s.chain.value }
+
+// History returns what the newest instances have changed. Any goroutine may ask. It may be ahead of what the
+// node has published.
+func (s *Store) History() *history.History { return s.changes.History() }
 
 // Setting implements core.StateMachine.
 func (s *Store) Setting() []byte {

@@ -1,7 +1,9 @@
 package kvstore
 
 import (
+	"github.com/openvstorage/arakoon-go/kvstore/history"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
 // mutableMemtable is the memtable that updates write to. It lies over the base and belongs to
@@ -15,10 +17,14 @@ type mutableMemtable struct {
 	knownEmpty emptyRanges // ranges without a visible key, here or in the base
 	err        error       // the first failed read of the base; the state is invalid after it
 
+	changes *history.Recorder // is told of each write that has an effect
+
 	writtenEntries, writtenBytes int // written by the instance that is being applied
 }
 
-func newMutableMemtable() mutableMemtable { return mutableMemtable{memtable: newMemtable()} }
+func newMutableMemtable(changes *history.Recorder) mutableMemtable {
+	return mutableMemtable{memtable: newMemtable(), changes: changes}
+}
 
 // reset begins an empty memtable. It reuses no memory: the old memtable lives on as the
 // immutable one.
@@ -86,6 +92,7 @@ func (m *mutableMemtable) hasBelow(key string) bool {
 func (m *mutableMemtable) set(key string, value []byte) {
 	m.published = nil
 	m.countWrite(len(key) + len(value))
+	m.changes.Note(watch.Set, key, value)
 	m.knownEmpty.splitAt(key)
 	if tree.NeedsBlob(key, value) {
 		m.blobs++
@@ -125,6 +132,7 @@ func (m *mutableMemtable) remove(key string) (visible bool) {
 	}
 	m.published = nil
 	m.countWrite(len(key))
+	m.changes.Note(watch.Delete, key, nil)
 	if below {
 		m.put(m.arena.keys.copyString(key), tombstone)
 	} else {
@@ -147,6 +155,9 @@ func (m *mutableMemtable) clearPrefix(prefix string) int {
 	count, err := m.clear(prefix, below, m.base.ascendingLookup())
 	if err != nil {
 		m.fail(err)
+	}
+	if count > 0 {
+		m.changes.Note(watch.DeletePrefix, prefix, nil)
 	}
 	return count
 }

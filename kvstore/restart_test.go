@@ -16,9 +16,9 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// history is a random log: batches, now and then a freeze point that the master
+// randomLog is a log of batches, now and then a freeze point that the master
 // ordered, a barrier, a waiver, and rubbish.
-func history(rng *rand.Rand, length int) []core.Value {
+func randomLog(rng *rand.Rand, length int) []core.Value {
 	var log []core.Value
 	key := func() string { return fmt.Sprintf("%c%c%d", "ab"[rng.IntN(2)], "xyz"[rng.IntN(3)], rng.IntN(9)) }
 	for i := range length {
@@ -193,7 +193,7 @@ func TestRestart_GoesOnAsIfNothingHappened(t *testing.T) {
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 3))
-			d := &disturbed{t: t, rng: rng, disk: simdisk.NewMem(0), log: history(rng, 150)}
+			d := &disturbed{t: t, rng: rng, disk: simdisk.NewMem(0), log: randomLog(rng, 150)}
 			d.miles, d.marks = undisturbed(t, d.log)
 			d.disk.FailAfter(rng.IntN(20))
 			d.open()

@@ -16,7 +16,7 @@ import (
 // in it.
 func source(t *testing.T, rng *rand.Rand) (s *Store, log []core.Value) {
 	s = onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 12, CheckpointBytes: 300})
-	log = history(rng, 60)
+	log = randomLog(rng, 60)
 	for _, v := range log {
 		applyValue(s, slices.Clone(v))
 		runSlice(s)

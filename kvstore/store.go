@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/kvstore/access"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/history"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -20,6 +21,9 @@ const (
 	DefaultCheckpointEntries = 1 << 20
 	DefaultCheckpointBytes   = 128 << 20
 )
+
+// DefaultHistoryBytes is how many bytes of the newest changes are kept for watchers, by default.
+const DefaultHistoryBytes = 32 << 20
 
 // Options are fixed for the life of a Store. Functions, CheckpointEntries and
 // CheckpointBytes must be the same on all nodes of a cluster: with other freeze points
@@ -39,6 +43,8 @@ type Options struct {
 	VacuumPages int
 	// SlicePages is how many pages a slice of a checkpoint writes, about; 0: 256.
 	SlicePages int
+	// HistoryBytes bounds the changes that are kept for watchers; 0: DefaultHistoryBytes.
+	HistoryBytes int
 
 	Limits    command.Limits // zero: command.DefaultLimits
 	Functions command.Functions
@@ -58,6 +64,7 @@ func (o *Options) setDefaults() {
 	}
 	o.CheckpointEntries = cmp.Or(o.CheckpointEntries, DefaultCheckpointEntries)
 	o.CheckpointBytes = cmp.Or(o.CheckpointBytes, DefaultCheckpointBytes)
+	o.HistoryBytes = cmp.Or(o.HistoryBytes, DefaultHistoryBytes)
 	o.MemtablesPerPoint = max(o.MemtablesPerPoint, 1)
 }
 
@@ -69,8 +76,9 @@ func (o *Options) tree() tree.Options {
 // Store is the state machine of one node. It implements core.StateMachine, which says which
 // methods belong to the apply job, which to the owner (the node's loop), and which may overlap.
 type Store struct {
-	opts Options
-	base atomicBase // what the apply job and the owner share
+	opts    Options
+	base    atomicBase // what the apply job and the owner share
+	changes *history.Recorder
 
 	// These fields belong to the apply job.
 	applied      core.Instance
@@ -117,9 +125,9 @@ func New(opts Options) *Store {
 }
 
 func newStore(opts Options) *Store {
-	s := &Store{opts: opts, chain: newChainHasher()}
+	s := &Store{opts: opts, chain: newChainHasher(), changes: history.NewRecorder(opts.HistoryBytes)}
 	s.txn.functions = opts.Functions
-	s.txn.mutable = newMutableMemtable()
+	s.txn.mutable = newMutableMemtable(s.changes)
 	s.base.p.Store(&base{})
 	return s
 }
@@ -168,7 +176,8 @@ func (s *Store) load(t *tree.Tree) error {
 	if m.setting != nil {
 		s.setting.Store(&m.setting)
 	}
-	s.txn.mutable = newMutableMemtable()
+	s.txn.mutable = newMutableMemtable(s.changes)
+	s.changes.Restart(s.applied)
 	root := t.Root()
 	if m.atFreezePoint {
 		o.contentDigests = withDigest(o.contentDigests, contentDigest(root))
@@ -231,10 +240,11 @@ const emptyBytes = 16 * tree.PageSize
 // Reset implements core.StateMachine. The file is renamed, and views on it stay.
 func (s *Store) Reset(label string) error {
 	if s.opts.Disk == nil {
-		s.txn.mutable = newMutableMemtable()
+		s.txn.mutable = newMutableMemtable(s.changes)
 		s.applied, s.chain.value, s.counters, s.applyErr, s.chainDigests = 0, Chain{}, counters{}, nil, nil
 		s.setting.Store(nil)
 		s.policy.Store(nil)
+		s.changes.Restart(0)
 		return nil
 	}
 	if free, err := s.opts.Disk.Free(); err == nil && free < emptyBytes {

@@ -2,6 +2,7 @@ package kvstore
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"sync/atomic"
 
@@ -119,6 +120,26 @@ func (v *View) Ascend(first, last command.Bound, limit int, fn func(key string, 
 	err := ascend(v.memtable, v.base, first, last, limit, readingVisitor(fn, &failed))
 	return v.countFailure(cmp.Or(err, failed))
 }
+
+// AscendWhile calls fn with the entries within the bounds, ascending, until fn returns false. It calls
+// reserve as QueryWithin does; if that returns false, the error is ErrNotReserved.
+func (v *View) AscendWhile(first, last command.Bound, reserve func(bytes int) bool, fn func(key string, value []byte) bool) error {
+	var failed, refused error
+	err := ascend(v.memtable, v.base, first, last, -1, visitor{func(bytes int) bool {
+		if refused == nil && !reserve(bytes) {
+			refused = ErrNotReserved
+		}
+		return refused == nil
+	}, func(key string, stored tree.Value) bool {
+		value, err := stored.Read()
+		failed = err
+		return err == nil && fn(key, value)
+	}})
+	return cmp.Or(refused, v.countFailure(cmp.Or(err, failed)))
+}
+
+// ErrNotReserved says that a walk has ended because its caller has no memory for more.
+var ErrNotReserved = errors.New("kvstore: no memory for the next entry")
 
 // Descend calls fn with the highest limit entries within the bounds, descending;
 // limit < 0: with all of them. After an error fn saw the entries before it.

@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/kvstore/history"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/machine"
@@ -27,6 +28,9 @@ func (s *Server) Admit(update []byte) error { return s.replica.Admit(update) }
 
 // Reads returns the published view and its lease, for readers on any goroutine.
 func (s *Server) Reads() *replica.ReadView { return s.replica.Reads() }
+
+// History returns what the newest instances have changed.
+func (s *Server) History() *history.History { return s.store.History() }
 
 // Clock is the node's clock, as the core's lease ends mean it.
 func (s *Server) Clock() core.Time { return machine.BootClock() }

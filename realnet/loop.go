@@ -29,6 +29,7 @@ type loop struct {
 	setDirectory func(peer.Directory)
 	send         func([]core.Envelope)
 	answer       func([]replica.Answer)
+	flushed      func() // tells the watchers
 	now          func() core.Time
 	log          *slog.Logger
 
@@ -66,7 +67,7 @@ const sampleEvery = 100 * time.Millisecond
 // newLoop prepares a loop; publish makes a status available from the start.
 func newLoop(r *replica.Replica, mail *mailbox, w *workers, now func() core.Time, log *slog.Logger) *loop {
 	l := &loop{setVersion: func(byte, core.Instance) {}, setDirectory: func(peer.Directory) {}, directory: peer.Directory{Seats: r.Peers()},
-		r: r, mail: mail, workers: w, now: now, log: log, timerAt: core.Never, leadingSince: core.Never}
+		flushed: func() {}, r: r, mail: mail, workers: w, now: now, log: log, timerAt: core.Never, leadingSince: core.Never}
 	l.timer = time.NewTimer(time.Hour)
 	l.timer.Stop()
 	l.sample.Store(&storeSample{})
@@ -158,6 +159,7 @@ func (l *loop) carryOut(out *replica.Output) {
 	if len(out.Answers) > 0 {
 		l.answer(out.Answers)
 	}
+	l.flushed()
 }
 
 // deliverAnswers routes answers by their tags: an order has a callback, a client's request a Call.

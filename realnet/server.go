@@ -114,7 +114,7 @@ func (s *Server) openStore() (*kvstore.Store, error) {
 	}
 	store, err := kvstore.Open(kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: tree.NewCache(s.cfg.StoreCache),
 		Functions: s.cfg.Functions, CheckpointEntries: uint64(s.cfg.CheckpointEntries), CheckpointBytes: uint64(s.cfg.CheckpointBytes),
-		MemtablesPerPoint: uint64(s.cfg.Limits.Scarcity)})
+		MemtablesPerPoint: uint64(s.cfg.Limits.Scarcity), HistoryBytes: kvstore.DefaultHistoryBytes / s.cfg.Limits.Scarcity})
 	if err != nil {
 		return nil, fmt.Errorf("realnet: store in %s: %w", s.cfg.resolve(s.cfg.StoreDir), err)
 	}
@@ -197,6 +197,7 @@ func (s *Server) startServices(ls *listeners) {
 		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleTurn, Limits: c.Limits, Log: c.Log,
 		LeasePeriod: c.LeasePeriod, Dialer: s.protection.clientDialer(),
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, Audit: audit}, s, s.peers, s.service)
+	s.loop.flushed = s.service.Published
 	s.service.Start()
 	if len(ls.admin) > 0 {
 		s.admin.Start(ls.admin[0])

@@ -28,10 +28,12 @@ var ownRules = []ownRule{
 	{"core/tlog", []string{"core", "core/disk", "core/le"}, "the log writes the core's records on a disk"},
 	{"core/replica", []string{"core", "core/disk", "core/tlog"}, "the effect loop joins node, log and a state machine it knows by interface"},
 	{"kvstore/command", nil, "the vocabulary is shared by store, model and clients, so it drags nothing along"},
+	{"kvstore/watch", nil, "clients link it"},
+	{"kvstore/history", []string{"core", "kvstore/command", "kvstore/watch"}, "a watcher knows the store by an interface, and no host"},
 	{"kvstore/access", []string{"core/le", "kvstore/command"}, "what a user may do depends on the command, never on what is stored"},
 	{"kvstore/tree", []string{"core", "core/disk"}, "the store file knows instances and a disk, not what its entries mean"},
 	{"kvstore/tree/treetest", []string{"core", "core/disk", "core/disk/simdisk", "kvstore/tree"}, "crashes need a disk that can crash"},
-	{"kvstore", []string{"core", "core/disk", "kvstore/access", "kvstore/command", "kvstore/tree"}, "the state machine needs Instance, a disk and the vocabulary"},
+	{"kvstore", []string{"core", "core/disk", "kvstore/access", "kvstore/command", "kvstore/tree", "kvstore/history", "kvstore/watch"}, "the state machine needs Instance, a disk and the vocabulary"},
 	{"model", []string{"core", "kvstore/command"}, "an oracle that shares code with what it judges judges nothing"},
 	{"sim/trace", nil, "events are plain data for every reader"},
 	{"sim/choice", []string{"core"}, "a choice names a message by its kind, and knows nothing of the cluster that asks"},
@@ -53,14 +55,14 @@ var ownRules = []ownRule{
 	{"realnet/tlsport", []string{"realnet/certs", "realnet/guard"}, "TLS is the same in front of every port, whatever that speaks"},
 	{"realnet/machine", []string{"core"}, "what a machine gives has nothing to do with what the node does with it"},
 	{"realnet/wire", []string{"core", "kvstore/command"}, "frames carry messages and commands, they do not act on them"},
-	{"realnet/client", []string{"kvstore/command", "realnet/address", "realnet/certs", "realnet/wire"}, "a program that links the client links neither server nor store"},
+	{"realnet/client", []string{"kvstore/command", "realnet/address", "realnet/certs", "realnet/wire", "kvstore/watch"}, "a program that links the client links neither server nor store"},
 	{"realnet/ini", []string{"core", "realnet/address", "realnet/certs"}, "the configuration is read before anything starts; limits come from core"},
 	{"realnet/guard", nil, "limits and slots are the same for every port"},
 	{"realnet/meter", nil, "a histogram doesn't know what it measures"},
 	{"realnet/peer", []string{"core", "core/frame", "realnet/address", "realnet/certs", "realnet/guard", "realnet/handshake", "realnet/route", "realnet/tlsport"}, "the transport carries envelopes, and knows neither replica nor store"},
-	{"realnet/service", []string{"core", "core/connorder", "core/replica", "kvstore", "kvstore/access", "kvstore/command", "realnet/certs", "realnet/client", "realnet/guard", "realnet/meter", "realnet/tlsport", "realnet/wire"}, "the client port knows its node by an interface, and no other port"},
+	{"realnet/service", []string{"core", "core/connorder", "core/replica", "kvstore", "kvstore/access", "kvstore/command", "realnet/certs", "realnet/client", "realnet/guard", "realnet/meter", "realnet/tlsport", "realnet/wire", "kvstore/history", "kvstore/watch"}, "the client port knows its node by an interface, and no other port"},
 	{"realnet/admin", []string{"core", "core/replica", "kvstore", "kvstore/access", "kvstore/command", "kvstore/tree", "realnet/address", "realnet/certs", "realnet/client", "realnet/guard", "realnet/meter", "realnet/peer", "realnet/service", "realnet/tlsport"}, "the admin port reads the other ports, and knows its node by an interface"},
-	{"realnet", []string{"core", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/access", "kvstore/tree", "kvstore/command"}, "host 2 runs production code, never the other host; it makes the cache of the store's pages"},
+	{"realnet", []string{"core", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/access", "kvstore/tree", "kvstore/command", "kvstore/history"}, "host 2 runs production code, never the other host; it makes the cache of the store's pages"},
 	{"cmd", []string{"core", "docs", "kvstore", "model", "sim", "realnet"}, "commands put everything together"},
 }
 
@@ -97,7 +99,7 @@ var testModules = []string{
 
 // stdOnly lists folders whose production code imports no third-party module,
 // whatever a rule of a folder above says.
-var stdOnly = []string{"realnet/address", "realnet/certs", "realnet/client", "realnet/wire", "realnet/ini", "kvstore/command"}
+var stdOnly = []string{"realnet/address", "realnet/certs", "realnet/client", "realnet/wire", "realnet/ini", "kvstore/command", "kvstore/watch"}
 
 // below reports whether dir is root or lies below it.
 func below(dir, root string) bool { return dir == root || strings.HasPrefix(dir, root+"/") }

@@ -16,6 +16,9 @@ func (r *Replica) checkVerdict() {
 		return
 	}
 	r.verdict = v
+	if v != core.VerdictNone {
+		r.counts.doubts++
+	}
 	switch v {
 	case core.VerdictDiverged:
 		r.resetLabel = fmt.Sprintf("diverged-%d", r.applier.applied)

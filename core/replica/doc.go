@@ -60,6 +60,7 @@
 //	apply.go       from chosen to answered
 //	readview.go    reads on other goroutines, under the lease
 //	read.go        reads that must wait, and the publishing of views
+//	freshness.go   whether the published state follows the cluster's, for watchers
 //	open.go        Config, recovery and Close
 //	checkpoint.go  freeze points and checkpoints
 //	upkeep.go      compression and removal of old log

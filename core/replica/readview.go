@@ -15,6 +15,8 @@ import (
 type ReadView struct {
 	state  atomic.Pointer[readState]
 	wanted atomic.Bool // a reader came since the owner last checked
+
+	freshness atomic.Pointer[Freshness]
 }
 
 // readState is a view with the lease that covers it. It is immutable and replaced as a whole,

@@ -34,6 +34,7 @@ type Replica struct {
 	leaseReadsSince core.Time // when the oldest of leaseReads arrived; Never: there is none
 
 	applier      applier
+	freshness    freshness
 	feeder       feeder
 	checkpointer checkpointer
 	upkeep       upkeep
@@ -69,7 +70,7 @@ type Replica struct {
 	counts              counters
 }
 
-type counters struct{ elections, batches, syncs, updates, chunks, diverged uint64 }
+type counters struct{ elections, batches, syncs, updates, chunks, diverged, doubts uint64 }
 
 // Reads returns the ReadView, which readers on any goroutine may use.
 func (r *Replica) Reads() *ReadView { return &r.reads }
@@ -112,6 +113,7 @@ func (r *Replica) Flush(now core.Time) *Output {
 	r.tick(now)
 	r.failUnlessAccepting() // after all steps that may end mastership
 	r.ensureView()
+	r.publishFreshness()
 	r.answerReads(now)
 	r.failLateReads(now)
 	r.startJobs(now)

@@ -30,6 +30,15 @@
 // whenever it can't find the master. So it outlives all machines of Config.Nodes; a new
 // Client needs one of them. With servers that don't tell, it keeps to Config.Nodes.
 //
+// # Watches
+//
+//	var config client.Copy
+//	for batch, err := range c.Watch(ctx, "config/", client.Place{}) {
+//		if err == nil && config.Apply(batch) {
+//			use(config.Entries)
+//		}
+//	}
+//
 // # TLS and roles
 //
 //	cfg.TLS, err = client.LoadTLS("ca.crt", "alice.crt", "alice.key")
@@ -61,6 +70,7 @@
 //	client.go             Config, New, Close
 //	calls.go              one method per command
 //	sequence.go, scan.go  atomic sequences; iteration by pages
+//	watch.go              following a prefix
 //	tls.go, users.go      certificates; users and their roles
 //	retry.go              where a request goes, and when it is retried
 //	master.go             finding the master

@@ -160,7 +160,7 @@ func sentinelFor(code command.Code, op wire.Op) error {
 		if op == wire.OpUserFunction {
 			return ErrUserFunction
 		}
-		if op == wire.OpChangeUser {
+		if op == wire.OpChangeUser || op == wire.OpWatch {
 			return ErrRefused
 		}
 		return ErrLimit

@@ -194,30 +194,35 @@ func (n *node) putIdle(c *conn, err error) {
 	}
 }
 
-// connect tries the node's addresses in turn, the last good one first.
+// connect returns a new connection for requests.
 func (n *node) connect(ctx context.Context, stall stallRule, stallTimeout time.Duration) (*conn, error) {
+	nc, address, err := n.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := newConn(nc, n.name+" ("+address+")", stall, stallTimeout)
+	if stall == stallRetires {
+		c.onStall = func() { n.client.finder.forget(n) } // others may have a new master
+	}
+	if err := n.startLoops(c, address); err != nil {
+		c.end(err)
+		return nil, err
+	}
+	return c, nil
+}
+
+// dial tries the node's addresses in turn, the last good one first.
+func (n *node) dial(ctx context.Context) (nc net.Conn, address string, err error) {
 	n.mu.Lock()
 	addresses, good := n.addresses, max(slices.Index(n.addresses, n.lastGoodAddress), 0)
 	n.mu.Unlock()
-	var last error
 	for i := range addresses {
-		address := addresses[(good+i)%len(addresses)]
-		nc, err := n.dialOne(ctx, address)
-		if err != nil {
-			last = err
-			continue
+		address = addresses[(good+i)%len(addresses)]
+		if nc, err = n.dialOne(ctx, address); err == nil {
+			break
 		}
-		c := newConn(nc, n.name+" ("+address+")", stall, stallTimeout)
-		if stall == stallRetires {
-			c.onStall = func() { n.client.finder.forget(n) } // others may have a new master
-		}
-		if err := n.startLoops(c, address); err != nil {
-			c.end(err)
-			return nil, err
-		}
-		return c, nil
 	}
-	return nil, last
+	return nc, address, err
 }
 
 // startLoops registers a connection and starts its writer and its reader.

@@ -11,6 +11,7 @@ import (
 // default.
 type Limits struct {
 	Connections   int // clients' connections at a time
+	Watchers      int // watchers at a time, beside these connections
 	MailboxCalls  int // client calls waiting for the loop
 	MailboxBytes  int // bytes of these calls, and bytes of peers' messages
 	PeerQueue     int // bytes waiting to be sent to one peer
@@ -26,6 +27,7 @@ type Limits struct {
 // The defaults of Limits.
 const (
 	DefaultConnections  = 1024      // connections
+	DefaultWatchers     = 16384     // connections
 	DefaultMailboxCalls = 1 << 16   // calls
 	DefaultMailboxBytes = 256 << 20 // bytes
 	DefaultPeerQueue    = 64 << 20  // bytes
@@ -50,6 +52,7 @@ func (l *Limits) SetDefaults() {
 	orDefault(&l.ClientStallMS, DefaultClientStall)
 	orDefault(&l.HandshakeMS, DefaultHandshake)
 	orDefault(&l.Scarcity, 1)
+	orDefault(&l.Watchers, DefaultWatchers/l.Scarcity)
 	l.MailboxBytes, l.PeerQueue, l.ConnBytes = l.Scale(l.MailboxBytes), l.Scale(l.PeerQueue), l.Scale(l.ConnBytes)
 }
 
@@ -87,5 +90,7 @@ func (l *Limits) ReserveDescriptors(tlsPorts int) {
 	all := int(min(r.Cur, math.MaxInt32))
 	l.PeerConnects = min(l.PeerConnects, max(all/8, 16))
 	l.Handshakes = min(l.Handshakes, max(all/24, 4))
-	l.Connections = min(l.Connections, max(all-l.PeerConnects-tlsPorts*l.Handshakes-ReservedDescriptors, 1))
+	left := all - l.PeerConnects - tlsPorts*l.Handshakes - ReservedDescriptors
+	l.Watchers = min(l.Watchers, max(left-l.Connections, left/8, 1))
+	l.Connections = min(l.Connections, max(left-l.Watchers, 1))
 }

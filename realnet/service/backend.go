@@ -7,9 +7,11 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/kvstore/history"
 )
 
-// Backend is the node as the service sees it. Any goroutine may call its methods.
+// Backend is the node as the service sees it. Any goroutine may call its methods. After each Flush of
+// its Replica the node must call Service.Published.
 type Backend interface {
 	// Submit queues all of the calls for the node's loop, or none: replica.ErrBusy, ErrStopped.
 	// The loop calls HandTo on each, and returns the answers through DeliverAnswers.
@@ -18,6 +20,8 @@ type Backend interface {
 	Admit(update []byte) error
 	// Reads returns the published view and its lease, for reads that bypass the loop.
 	Reads() *replica.ReadView
+	// History returns what kvstore.Store.History does.
+	History() *history.History
 	// Clock reads the clock by which leases end.
 	Clock() core.Time
 	// Status returns the newest published status, which may be some milliseconds old.

@@ -35,7 +35,7 @@ const (
 )
 
 // MaxMemory is how many bytes the budgets and the fair queue allow all clients together.
-const MaxMemory = largeRequests + largeAnswers + waitingAnswers + maxCostInFlight
+const MaxMemory = largeRequests + largeAnswers + waitingAnswers + largeMessages + maxCostInFlight
 
 var errRequestMemory = errors.New("too many large requests at once")
 
@@ -45,6 +45,7 @@ var errAnswerMemory = errors.New("too many large answers at once: try again late
 // the stalled connection with the largest reservation is closed.
 type budget struct {
 	capacity     int
+	spared       int // bytes that a connection may use without a reservation, or reserve without being closed for it
 	mu           sync.Mutex
 	available    int
 	reservations map[*session]reservation
@@ -62,7 +63,7 @@ type reservation struct {
 }
 
 func newBudget(bytes int) *budget {
-	return &budget{capacity: bytes, available: bytes, reservations: map[*session]reservation{}, released: make(chan struct{}), turn: make(chan struct{}, 1)}
+	return &budget{capacity: bytes, spared: smallAnswer, available: bytes, reservations: map[*session]reservation{}, released: make(chan struct{}), turn: make(chan struct{}, 1)}
 }
 
 // tryAcquire reserves n bytes if they are available.
@@ -146,7 +147,7 @@ func (b *budget) reclaim(now time.Time) *session {
 	for s, h := range b.reservations { // the largest, of these the oldest: any order will do
 		worst := b.reservations[largest]
 		worse := h.bytes > worst.bytes || h.bytes == worst.bytes && h.since.Before(worst.since)
-		if h.bytes > smallAnswer && !s.largeReceived.Load() && now.Sub(h.since) >= answerPatience && worse {
+		if h.bytes > b.spared && !s.largeReceived.Load() && now.Sub(h.since) >= answerPatience && worse {
 			largest = s
 		}
 	}

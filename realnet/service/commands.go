@@ -48,6 +48,8 @@ func (s *session) handleCommand(r *wire.Request) bool {
 		return s.serveOrder(r, s.maintain)
 	case wire.OpDropMaster:
 		return s.serveOrder(r, s.dropMaster)
+	case wire.OpWatch:
+		return s.serveWatch(r)
 	case wire.OpUserHook:
 		return s.userHook(r)
 	default:

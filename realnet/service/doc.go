@@ -20,6 +20,7 @@
 //	reads                        consistent and dirty reads
 //	access                       in whose name a request comes; orders and their audit
 //	commands, maintenance        PING, WHO_MASTER and the like; collapse and backup
+//	watch, watcher, hub          WATCH; the messages of one watcher; waking those that a change concerns
 //	budget, quota                memory for requests and answers
 //	fairqueue, longreads         a fair share of the node for each connection
 //	counters, statistics         STATISTICS and the figures for metrics

@@ -34,7 +34,7 @@ func (r *quota) charge(n int) bool {
 	}
 	r.used += n
 	limit := min(largeAnswers, r.budget.capacity)
-	switch want := r.used - r.reserved - smallAnswer; {
+	switch want := r.used - r.reserved - r.budget.spared; {
 	case r.err != nil || want <= 0:
 	case r.used > limit:
 		r.err = fmt.Errorf("the answer would take more than %d MiB: %w", limit>>20, errLongAnswer)

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/singleflight"
@@ -46,11 +47,16 @@ type Service struct {
 	answerBudget  *budget // for answers that are being read and written
 	long          longReads
 	backlogBudget *budget // for answers to updates that wait for those before them
+	watchBudget   *budget // for messages to watchers that are being made and written
 	fairQueue     fairQueue
 	started       time.Time
 
 	slots         *guard.Admission // of all clients
 	operatorSlots *guard.Admission // for connections that found slots full; they may not read or write data
+	watcherSlots  *guard.Admission
+
+	hub             *hub
+	stalledWatchers atomic.Uint64
 
 	mu            sync.Mutex
 	sessions      map[*session]struct{}
@@ -81,7 +87,7 @@ const operatorSlots = 32
 
 // New returns a Service for the given listeners. It accepts no connection before Start.
 func New(cfg Config, backend Backend, listeners []net.Listener) *Service {
-	return &Service{cfg: cfg, backend: backend, listeners: listeners}
+	return &Service{cfg: cfg, backend: backend, listeners: listeners, hub: newHub(backend)}
 }
 
 // Start begins to accept connections, and returns at once.
@@ -89,10 +95,14 @@ func (v *Service) Start() {
 	v.started = time.Now()
 	v.sessions = map[*session]struct{}{}
 	v.requestBudget, v.answerBudget, v.backlogBudget = newBudget(v.cfg.Limits.Scale(largeRequests)), newBudget(v.cfg.Limits.Scale(largeAnswers)), newBudget(v.cfg.Limits.Scale(waitingAnswers))
+	v.watchBudget = newBudget(largeMessages)
+	v.watchBudget.spared = smallMessage
 	v.long = newLongReads()
 	v.warnings = guard.NewWarnings(v.cfg.Log)
 	v.slots = guard.NewAdmission("client", v.cfg.Limits.Connections, v.cfg.Log)
 	v.operatorSlots = guard.NewAdmission("", operatorSlots, slog.New(slog.DiscardHandler)) // the first one has logged it
+	v.watcherSlots = guard.NewAdmission("client (watchers)", v.cfg.Limits.Watchers, v.cfg.Log)
+	v.wg.Go(v.hub.run)
 	for _, l := range v.listeners {
 		v.wg.Go(func() { v.accept(l) })
 	}
@@ -105,6 +115,9 @@ func (v *Service) Close() {
 		_ = l.Close() // makes accept return
 	}
 	v.mu.Lock()
+	if !v.closed {
+		close(v.hub.closed)
+	}
 	v.closed = true
 	for s := range v.sessions { // any order: all of them end
 		s.kill()
@@ -133,8 +146,8 @@ func (v *Service) accept(l net.Listener) {
 // startSession makes a session of a connection, or closes it.
 func (v *Service) startSession(nc net.Conn) {
 	s := newSession(v, nc)
-	s.forOperators = !v.slots.Acquire(&s.slot, nc.RemoteAddr(), s.evict)
-	in := !s.forOperators || v.operatorSlots.Acquire(&s.slot, nc.RemoteAddr(), s.evict)
+	s.forOperators = !v.slots.Acquire(s.slot, nc.RemoteAddr(), s.evict)
+	in := !s.forOperators || v.operatorSlots.Acquire(s.slot, nc.RemoteAddr(), s.evict)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if !in || v.closed {

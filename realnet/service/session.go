@@ -27,7 +27,7 @@ type session struct {
 	// The delay is not the client's fault, so no budget closes the connection for it.
 	largeReceived atomic.Bool
 	counters      counters
-	slot          guard.Slot
+	slot          *guard.Slot
 	// forOperators is set if the port was full and the session has one of the operatorSlots.
 	forOperators bool
 
@@ -70,7 +70,7 @@ type readerState struct {
 
 func newSession(v *Service, nc net.Conn) *session {
 	s := &session{service: v, nc: nc, stall: time.Duration(v.cfg.Limits.ClientStallMS) * time.Millisecond,
-		wake: make(chan struct{}, 1), closed: make(chan struct{})}
+		slot: new(guard.Slot), wake: make(chan struct{}, 1), closed: make(chan struct{})}
 	c := tlsport.Describe(nc)
 	s.user, s.unverified = command.UserNamed(c.Identity.Name), c.Unverified
 	s.cond = sync.NewCond(&s.mu)

@@ -65,9 +65,10 @@ const (
 
 	OpChangeUser Op = 0x60 // ours, like the next; see users.go
 	OpListUsers  Op = 0x61
+	OpWatch      Op = 0x68 // ours; see watch.go
 
 	// OpEnd is above all commands.
-	OpEnd = OpListUsers + 1
+	OpEnd = OpWatch + 1
 )
 
 // String returns the command's name as Arakoon's texts spell it.
@@ -154,6 +155,7 @@ var layouts = map[Op]*layout{
 	OpUserHook:               {"USER_HOOK", true, false, []field{fieldConsistency, fieldString}},
 	OpChangeUser:             {"CHANGE_USER", true, true, []field{fieldString}},
 	OpListUsers:              {"LIST_USERS", true, true, []field{fieldConsistency}},
+	OpWatch:                  {"WATCH", true, true, []field{fieldString, fieldString}},
 
 	OpLastEntries:     {name: "LAST_ENTRIES"},
 	OpSetInterval:     {name: "SET_INTERVAL"},

@@ -28,6 +28,7 @@ var ErrReply = errors.New("wire: malformed answer")
 //	MULTI_GET                                           Values
 //	MULTI_GET_OPTION                                    Options
 //	VERSION                                             Version, Bytes
+//	WATCH                                               Count, the lease period in ms; Bytes
 //
 // Lists are in the order of command.Answer, not in that of the wire.
 type Reply struct {
@@ -98,6 +99,8 @@ func (d *replyReader) result(a *Reply, op Op) {
 	case OpRangeEntries, OpRevRangeEntries:
 		a.Entries = list(d, d.entry)
 		reverse(a.Entries)
+	case OpWatch:
+		a.Count, a.Bytes = int64(d.int32()), d.string()
 	case OpVersion:
 		a.Version = [3]int32{d.int32(), d.int32(), d.int32()}
 		a.Bytes = d.string()

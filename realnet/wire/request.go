@@ -5,13 +5,14 @@ import "github.com/openvstorage/arakoon-go/kvstore/command"
 // Request is a decoded command. Values inside Update are slices of the bytes it
 // was decoded from; everything else is a copy.
 type Request struct {
-	Op          Op
-	Consistency Consistency    // of Query and of USER_HOOK
-	Update      command.Update // of the commands that go through the log
-	Query       command.Query  // of the commands that read the state
-	Cluster     string         // of PING
-	Name        string         // of USER_HOOK
-	Keep        int32          // of COLLAPSE_TLOGS and COPY_DB_TO_HEAD: log files that stay
+	Op            Op
+	Consistency   Consistency    // of Query and of USER_HOOK
+	Update        command.Update // of the commands that go through the log
+	Query         command.Query  // of the commands that read the state
+	Cluster       string         // of PING
+	Name          string         // of USER_HOOK
+	Keep          int32          // of COLLAPSE_TLOGS and COPY_DB_TO_HEAD: log files that stay
+	Prefix, Place string         // of WATCH
 }
 
 // DecodeRequest decodes a whole command, as a Scanner has found it. A sequence's
@@ -25,6 +26,8 @@ func DecodeRequest(frame []byte) (Request, error) {
 		r.Cluster = c.text()
 	case OpCollapseTLogs, OpCopyDBToHead:
 		r.Keep = c.int32()
+	case OpWatch:
+		r.Prefix, r.Place = c.text(), c.text()
 	case OpUserHook:
 		r.Consistency = c.consistency()
 		r.Name = c.text()

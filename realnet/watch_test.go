@@ -1,0 +1,156 @@
+package realnet
+
+import (
+	"bytes"
+	"fmt"
+	"iter"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+)
+
+// follower takes the batches of a watch one by one.
+type follower struct {
+	client.Copy
+	t    *testing.T
+	pull func() (client.Batch, error, bool)
+	stop func()
+}
+
+func follow(t *testing.T, c *client.Client, prefix string, from client.Place) *follower {
+	f := &follower{t: t}
+	f.pull, f.stop = iter.Pull2(c.Watch(patient(t), prefix, from))
+	t.Cleanup(f.stop)
+	return f
+}
+
+// next describes the next batch that is more than a place, or the error in its stead.
+func (f *follower) next() string {
+	for {
+		b, err, _ := f.pull()
+		if err != nil {
+			return err.Error()
+		}
+		f.Apply(b)
+		var words []string
+		if b.Reset {
+			words = append(words, "reset")
+		}
+		for _, c := range b.Changes {
+			words = append(words, strings.TrimSpace(fmt.Sprintf("%v %s %.8s", c.Kind, c.Key, c.Value)))
+		}
+		if len(words) > 0 {
+			return strings.Join(words, ", ")
+		}
+	}
+}
+
+func shortLease(_ int, c *Config) { c.LeasePeriod = testLease / 3 }
+
+func TestWatch_TellsContentThenEffects(t *testing.T) {
+	tr, ctx := newTrio(t, 1, shortLease), patient(t)
+	c := tr.client
+	require.NoError(t, c.Set(ctx, "p/a", []byte("1")))
+	f := follow(t, c, "p/", client.Place{})
+	require.Equal(t, "reset, set p/a 1", f.next())
+	start := f.Place
+
+	_, err := c.TestAndSet(ctx, "p/a", command.Some([]byte("no")), command.None)
+	require.NoError(t, err)
+	require.NoError(t, c.Set(ctx, "other", nil))
+	large := bytes.Repeat([]byte("x"), 300<<10)
+	require.NoError(t, c.Apply(ctx, new(client.Sequence).Set("p/b", large).DeletePrefix("p")))
+	require.Equal(t, "delete-prefix p/, set p/b xxxxxxxx", f.next())
+	require.Equal(t, map[string][]byte{"p/b": large}, f.Entries)
+	idle, err, _ := f.pull()
+	require.NoError(t, err)
+	require.Empty(t, idle.Changes, "a place comes though nothing changes")
+
+	require.Equal(t, "delete-prefix p/, set p/b xxxxxxxx", follow(t, c, "p/", start).next())
+	require.Equal(t, "reset, set p/b xxxxxxxx", follow(t, c, "p/", client.Place{Cluster: [16]byte{1}, Instance: 1 << 40}).next())
+	require.Contains(t, follow(t, c, "p/", client.Place{Cluster: start.Cluster, Instance: 1 << 40}).next(), "has never been at instance")
+	require.Contains(t, follow(t, c, strings.Repeat("p", 5000), client.Place{}).next(), "4096 bytes at most")
+}
+
+func TestWatch_GoesOnElsewhereAndEndsWithoutAMaster(t *testing.T) {
+	tr, ctx := newTrio(t, 3, shortLease), patient(t)
+	f := follow(t, tr.client, "key", client.Place{})
+	require.Equal(t, "reset", f.next())
+	watchers := func(i int) int { return tr.servers[i].service.WatchStats().Watchers }
+	serving := watchers(1) + 2*watchers(2)
+	tr.stop(serving)
+	nettest.Eventually(t, "an update", func() bool { return tr.client.Confirm(ctx, "key1", []byte("v")) == nil })
+	require.Equal(t, "set key1 v", f.next())
+
+	last := (serving + 1) % 3
+	if watchers(last) == 0 {
+		last = (serving + 2) % 3
+	}
+	tr.stop(3 - serving - last)
+	nettest.Eventually(t, "the end of the watch", func() bool { return watchers(last) == 0 })
+	raw := nettest.Connect(t, tr.servers[last].ClientAddrs()[0])
+	raw.Send(wire.AppendWatch(nil, "", ""))
+	require.ErrorContains(t, raw.Receive(wire.OpWatch).Err, "hears no master")
+}
+
+func TestWatch_NeedsTheRoleReadForAsLongAsItLasts(t *testing.T) {
+	l := newLocked(t, 1, nil)
+	root, alice, ctx := l.withAdminUser(), l.as("alice"), patient(t)
+	grant := client.Grant{Role: read, Prefix: "p/"}
+	require.NoError(t, root.AddUser(ctx, "alice"))
+	require.NoError(t, root.GrantRole(ctx, "alice", grant))
+	require.Contains(t, follow(t, alice, "p", client.Place{}).next(), "denied: alice lacks the role read")
+
+	f := follow(t, alice, "p/", client.Place{})
+	require.Equal(t, "reset", f.next())
+	require.NoError(t, root.RevokeRole(ctx, "alice", grant))
+	require.NoError(t, root.Set(ctx, "p/secret", nil))
+	require.Contains(t, f.next(), "denied: alice lacks the role read")
+}
+
+func TestWatch_OneThatDoesNotReadIsEndedAndHoldsUpNobody(t *testing.T) {
+	tr := newTrio(t, 1, func(i int, c *Config) {
+		shortLease(i, c)
+		c.Limits.ClientStallMS = int(time.Second.Milliseconds())
+	})
+	ctx, stats := patient(t), tr.servers[0].service.WatchStats
+	stuck, prompt := follow(t, tr.client, "", client.Place{}), follow(t, tr.client, "", client.Place{})
+	require.Equal(t, "reset", stuck.next())
+	require.Equal(t, "reset", prompt.next())
+	const keys = 8
+	for i := range keys {
+		require.NoError(t, tr.client.Set(ctx, fmt.Sprint(i), bytes.Repeat([]byte("x"), 1<<20)))
+		require.Equal(t, fmt.Sprintf("set %d xxxxxxxx", i), prompt.next())
+	}
+	nettest.Eventually(t, "the end of the watcher", func() bool { return stats().Stalled > 0 })
+	for i := range keys {
+		require.Equal(t, fmt.Sprintf("set %d xxxxxxxx", i), stuck.next())
+	}
+}
+
+func TestWatch_HasSlotsOfItsOwn(t *testing.T) {
+	tr := newTrio(t, 1, func(i int, c *Config) {
+		shortLease(i, c)
+		c.Limits.Connections, c.Limits.Watchers = 1, 3
+	})
+	s := tr.servers[0]
+	nettest.Eventually(t, "a master", func() bool { return s.Reads().Freshness().Until > s.Clock() })
+	ask := func() *command.Error {
+		raw := nettest.Connect(t, s.ClientAddrs()[0])
+		raw.Send(wire.AppendWatch(nil, "", ""))
+		return raw.Receive(wire.OpWatch).Err
+	}
+	for range 3 {
+		require.Nil(t, ask())
+	}
+	require.ErrorContains(t, ask(), "has 3 watchers, and takes no more")
+	require.NoError(t, tr.client.Set(patient(t), "key", nil))
+	require.Equal(t, 3, s.service.WatchStats().Watchers)
+}
