@@ -270,13 +270,14 @@ quickbench: ## updates and reads per second beside an echo of the same frames (Q
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
 	@bin/arakoon-lab quickbench $(QUICKBENCH)
 
-.PHONY: bigstore catchup handover steady sites
+.PHONY: bigstore catchup handover steady sites import
 bigstore: ## ten million keys: restart, memory, checkpoints, ranges, throughput (BIGSTORE=flags)
 catchup: ## a node that was away catches up by log and snapshot, under load (CATCHUP=flags)
 handover: ## the gap between two writes when mastership moves (HANDOVER=flags)
 steady: ## ten minutes of full load with checkpoints, rolls and collapse (STEADY=flags)
 sites: ## a datacentre is lost; the other one proves what was acknowledged (SITES=flags)
-bigstore catchup handover steady sites:
+import: ## a million entries of the OCaml Arakoon's log are imported, beside a load of the same keys (IMPORT=flags)
+bigstore catchup handover steady sites import:
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
 	@bin/arakoon-lab trial $@ $($(shell echo $@ | tr a-z A-Z))
 
@@ -324,7 +325,7 @@ status: ## runs targets and writes their last lines into docs/status.md (WHAT='d
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
 NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
-	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade heal members tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites client-module package fuzz
+	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade heal members tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites import client-module package fuzz
 
 .PHONY: ci
 ci: ## what continuous integration runs

@@ -86,6 +86,9 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{"cmd", "github.com/HdrHistogram/hdrhistogram-go", "latencies of benchmarks"},
 	{"cmd", "golang.org/x/sync/errgroup", "a bounded number of hunts at once"},
 	{"cmd", "github.com/anishathalye/porcupine", "histories of real processes are judged too"},
+	{"cmd/arakoon/ocaml", "github.com/klauspost/compress", "archives of the OCaml Arakoon are snappy"},
+	{"cmd/arakoon/ocaml/ocamltest", "github.com/dsnet/compress", "the standard library reads bzip2, but doesn't write it"},
+	{"cmd/arakoon/importer", "github.com/tidwall/btree", "changes that wait for the scratch file, in order"},
 	{"cmd/arakoon-lab/trial", "go.etcd.io/bbolt", "the baseline of ranges over many keys"},
 	{"docs/deploy/tools", "github.com/google/go-containerregistry", "the container image, in a module of its own"},
 }

@@ -27,6 +27,7 @@ type bench struct {
 	progress io.Writer
 	seed     uint64
 	start    time.Time
+	more     string // figures for the last line, each with a blank behind it
 }
 
 // say prints progress.

@@ -6,6 +6,7 @@
 //	arakoon-lab trial handover   the gap between two writes when mastership moves
 //	arakoon-lab trial steady     ten minutes with checkpoints, rolls, compression and collapse going on
 //	arakoon-lab trial sites      a datacentre is lost; the other one proves what was acknowledged
+//	arakoon-lab trial import     a log of the OCaml Arakoon is imported, beside a load of the same keys
 //
 // Every figure is one line on standard output, "name=value"; where an issue names
 // an aim it stands behind the value, and whether it is met. The last line names

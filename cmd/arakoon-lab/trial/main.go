@@ -25,6 +25,7 @@ var trials = []trial{
 	{"handover", "the gap between two writes when mastership moves", handover},
 	{"steady", "minutes at full load with checkpoints, rolls, compression and collapse", steady},
 	{"sites", "a datacentre is lost; the other one proves what was acknowledged", sites},
+	{"import", "a million entries of the OCaml Arakoon's log are imported, beside a load of the same keys", importLog},
 }
 
 // Run is the verb: it runs one trial.
@@ -59,6 +60,6 @@ func (t *trial) run(ctx context.Context, args []string, out, progress io.Writer)
 	if err := b.Run(ctx, func() error { return do(ctx, &b) }); err != nil {
 		return err
 	}
-	b.last(fmt.Sprintf("seconds=%.0f", time.Since(b.start).Seconds()))
+	b.last(b.more + fmt.Sprintf("seconds=%.0f", time.Since(b.start).Seconds()))
 	return nil
 }

@@ -13,18 +13,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/bulk"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/ocaml"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
-	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
 // maxEntryLine bounds a line of load: a value at its limit, every byte of it escaped.
 const maxEntryLine = 64 << 20
-
-// What load sends at once, at most.
-const (
-	loadEntries = 1000
-	loadBytes   = 1 << 20
-)
 
 func (a *app) loadVerb() *cobra.Command {
 	return &cobra.Command{
@@ -118,7 +113,7 @@ func (a *app) load(ctx context.Context, name string, in io.Reader, tell func(rea
 		return err
 	}
 	defer func() { _ = c.Close() }() // every answer that counts has been read
-	l := loader{a: a, c: c}
+	l := loader{Writer: bulk.Writer{Client: c, Timeout: a.flags.timeout}, a: a}
 	text := bufio.NewReader(in)
 	if err := refuseBinaryInput(text); err != nil {
 		return fmt.Errorf("%s: %w; nothing is stored", name, err)
@@ -131,7 +126,7 @@ func (a *app) load(ctx context.Context, name string, in io.Reader, tell func(rea
 	for ; lines.Scan(); n++ {
 		read += len(lines.Bytes()) + 1
 		if err := l.addLine(ctx, lines.Text()); err != nil {
-			return fmt.Errorf("%s:%d: %w; %d entries are stored", name, n, err, l.stored)
+			return fmt.Errorf("%s:%d: %w; %d entries are stored", name, n, err, l.Stored)
 		}
 		tell(read)
 	}
@@ -139,22 +134,22 @@ func (a *app) load(ctx context.Context, name string, in io.Reader, tell func(rea
 		if errors.Is(err, bufio.ErrTooLong) {
 			err = fmt.Errorf("the line is longer than %s, so it is no entry", size(maxEntryLine))
 		}
-		return fmt.Errorf("%s:%d: %w; %d entries are stored", name, n, err, l.stored)
+		return fmt.Errorf("%s:%d: %w; %d entries are stored", name, n, err, l.Stored)
 	}
-	err = l.flush(ctx)
+	err = l.Flush(ctx)
 	if err == nil && l.dump.inside {
 		err = errTruncatedDump
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w; %d entries are stored", name, err, l.stored)
+		return fmt.Errorf("%s: %w; %d entries are stored", name, err, l.Stored)
 	}
 	if warning := l.dump.finalWarning(); warning != "" {
 		fmt.Fprintf(a.stderr, "warning: %s: %s\n", name, warning)
 	}
 	if a.isJSON() {
-		err = a.json(object{"stored": l.stored})
+		err = a.json(object{"stored": l.Stored})
 	} else {
-		_, err = fmt.Fprintln(a.stdout, l.stored)
+		_, err = fmt.Fprintln(a.stdout, l.Stored)
 	}
 	if err == nil && l.dump.damaged {
 		err = &silentError{errIntegrity}
@@ -171,22 +166,18 @@ func wholeLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	return bufio.ScanLines(data, atEOF)
 }
 
-// loader gathers entries and sends them together.
+// loader stores the entries that lines have.
 type loader struct {
-	a       *app
-	c       *client.Client
-	steps   *client.Sequence
-	entries int // in steps
-	bytes   int // of them
-	stored  int
-	dump    dumpReader
+	bulk.Writer
+	a    *app
+	dump dumpReader
 }
 
 // dumpHead is what --dump-store prints before the entries.
 var dumpHead = regexp.MustCompile(`^(i|master|routing|interval|cluster_id) ?:[^\t]*$`)
 
 func (l *loader) addLine(ctx context.Context, line string) error {
-	if l.stored+l.entries == 0 && dumpHead.MatchString(line) {
+	if l.Added() == 0 && dumpHead.MatchString(line) {
 		return nil
 	}
 	if delimiter, err := l.dump.trackLine(l.a, line); delimiter {
@@ -204,38 +195,7 @@ func (l *loader) addLine(ctx context.Context, line string) error {
 	if err != nil {
 		return err
 	}
-	if l.entries == loadEntries || l.entries > 0 && l.bytes+len(value) > loadBytes {
-		if err := l.flush(ctx); err != nil {
-			return err
-		}
-	}
-	if l.steps == nil {
-		l.steps = client.NewSequence()
-	}
-	l.steps.Set(string(key), value)
-	l.entries++
-	l.bytes += len(key) + len(value)
-	return nil
-}
-
-// flush stores what was gathered. Whether a try that nobody answered was carried out
-// doesn't matter: the same values are stored once more.
-func (l *loader) flush(ctx context.Context) error {
-	if l.entries == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, l.a.flags.timeout)
-	defer cancel()
-	err := l.c.Apply(ctx, l.steps)
-	for errors.Is(err, client.ErrOutcomeUnknown) && ctx.Err() == nil {
-		err = l.c.Apply(ctx, l.steps)
-	}
-	if err != nil {
-		return err
-	}
-	l.stored += l.entries
-	l.steps, l.entries, l.bytes = nil, 0, 0
-	return nil
+	return l.Set(ctx, string(key), value)
 }
 
 // parseWord reads a key or value as show and Arakoon's --dump-store write it.
@@ -243,7 +203,7 @@ func (a *app) parseWord(s string) ([]byte, error) {
 	if a.flags.hex || a.flags.base64 || !strings.HasPrefix(s, `"`) {
 		return a.argument(s)
 	}
-	b, ok := unquoteAny(s)
+	b, ok := ocaml.Unquote(s)
 	if !ok {
 		return nil, &usageError{fmt.Sprintf("%.40s: a word in double quotes doesn't end, or has a wrong escape", s)}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/ocaml"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
@@ -24,7 +25,7 @@ func TestQuoted_ReadsGoAndOCamlEscapes(t *testing.T) {
 
 func TestQuoted_RefusesMalformedWords(t *testing.T) {
 	for _, s := range []string{`"`, `"a`, `"a"b"`, `"\"`, `"\q"`, `"\256"`, `"\12"`, `"\x1"`} {
-		_, ok := unquoteAny(s)
+		_, ok := ocaml.Unquote(s)
 		require.False(t, ok, s)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/configfile"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/importer"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -59,6 +60,9 @@ func nodeToRun(cfg *ini.Config, name string) (n *ini.Node, err error) {
 	}
 	if err := cfg.CheckCertificate(n); err != nil {
 		return nil, problem(err)
+	}
+	if err := importer.CheckFinished(n.Home); err != nil {
+		return nil, &refusal{refuseMissing, err}
 	}
 	return n, checkDirs(n)
 }

@@ -62,7 +62,7 @@ arakoon -help lists them.`,
 	f.StringVarP(&a.flags.output, "output", "o", outputTable, "table, plain (tab separated), json, or jsonl (lists: one object per line)")
 	f.BoolVar(&a.flags.hex, "hex", false, "keys and values are hexadecimal")
 	f.BoolVar(&a.flags.base64, "base64", false, "keys and values are base64")
-	root.AddCommand(a.devVerb(), a.serverVerb(), a.initVerb(), a.configVerb())
+	root.AddCommand(a.devVerb(), a.serverVerb(), a.initVerb(), a.configVerb(), a.importVerb())
 	root.AddCommand(a.dataVerbs()...)
 	root.AddCommand(a.clusterVerbs()...)
 	root.AddCommand(a.clusterVerb(), a.masterVerb(), a.memberVerb(), a.nodeVerb(), a.storeVerb(), a.logVerb(), a.versionVerb())

@@ -37,12 +37,22 @@ func TestScripts(t *testing.T) {
 			// The race detector would let every process sleep for a second at its end.
 			env.Setenv("GORACE", "atexit_sleep_ms=0")
 			env.Setenv("ARAKOON_CONFIG", filepath.Join(env.WorkDir, "one.ini"))
+			env.Setenv("OCAML", ocamlFiles(t))
 			env.Setenv("PORT", strconv.Itoa(ports[0]))
 			env.Setenv("FREEPORT", strconv.Itoa(ports[3])) // nobody listens here
 			return nil
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){"exits": exits, "signal": signalAll, "flip": flip, "garble": garble},
 	})
+}
+
+// ocamlFiles is the directory with files of a node of the OCaml Arakoon.
+func ocamlFiles(t *testing.T) string {
+	dir, err := filepath.Abs("../ocaml/testdata")
+	if err != nil {
+		t.Error(err)
+	}
+	return dir
 }
 
 // oneNode writes one.ini in dir, a cluster of one node whose home is there too, and

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/ocaml"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
@@ -193,7 +194,7 @@ func unquote(s string) (word, rest string, err error) {
 	if end >= len(s) || end+1 < len(s) && s[end+1] != ' ' && s[end+1] != '\t' {
 		return "", "", errQuote
 	}
-	b, ok := unquoteAny(s[:end+1])
+	b, ok := ocaml.Unquote(s[:end+1])
 	if !ok {
 		return "", "", errQuote
 	}

@@ -1,14 +1,14 @@
-package cli
+package ocaml
 
 import (
 	"strconv"
 	"unicode/utf8"
 )
 
-// unquoteAny reads a word in double quotes with the escapes of Go or of OCaml. Where
+// Unquote reads a word in double quotes with the escapes of Go or of OCaml. Where
 // three digits follow a backslash they are decimal, as OCaml writes them: Go's
 // quoting never makes any.
-func unquoteAny(s string) ([]byte, bool) {
+func Unquote(s string) ([]byte, bool) {
 	if len(s) < 2 || s[0] != '"' || s[len(s)-1] != '"' {
 		return nil, false
 	}
