@@ -128,6 +128,11 @@ upgrade: ## builds replaced node by node under load: the version before by this 
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
 	@bin/arakoon-lab torture --upgrade $(UPGRADE)
 
+.PHONY: functions
+functions: ## the code of docs/functions.md, built outside the tree: one function more is rolled in under load that calls it
+	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
+	@bin/arakoon-lab functions
+
 .PHONY: heal members
 heal: ## 20 disks, logs or stores lost under load: each node votes again by itself (HEAL="--rounds 4 --control=false")
 members: ## under load: all machines replaced; 1, 3, 5, 3 voters; a datacentre moved (MEMBERS="--only grow")
@@ -325,7 +330,7 @@ status: ## runs targets and writes their last lines into docs/status.md (WHAT='d
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
 NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
-	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade heal members tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites import client-module package fuzz
+	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade functions heal members tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites import client-module package fuzz
 
 .PHONY: ci
 ci: ## what continuous integration runs

@@ -29,14 +29,19 @@ var ErrEnvelope = errors.New("core: malformed envelope")
 //	|   u8    |  u8  |  u8  | u8 |   16    |   16    |  16   |  u64  | by kind |
 //	+---------+------+------+----+---------+---------+-------+-------+---------+
 //
-// The first byte is 3 more than the version in which it is written.
+// The first byte is 3 more than the version in which it is written. From version 5 on, the
+// sender's functions stand before the body of the kinds that carry them: length u16, hashes.
 // Framing and checksum are core/frame's: one frame carries many envelopes.
 func AppendEnvelope(dst []byte, e *Envelope) []byte {
 	dst = append(dst, envelopeVersion+max(e.Version, OldestVersion), byte(e.Msg.Kind()), byte(e.From), byte(e.To))
 	dst = append(dst, e.Cluster[:]...)
 	dst = append(dst, e.FromInc[:]...)
 	dst = append(dst, e.ToInc[:]...)
-	dst = appendMessage(appendUint64(dst, uint64(e.Epoch)), e.Msg)
+	dst = appendUint64(dst, uint64(e.Epoch))
+	if e.Version >= functionsVersion && e.Msg.Kind().carriesFunctions() {
+		dst = appendString(dst, string(e.Functions))
+	}
+	dst = appendMessage(dst, e.Msg)
 	if m, ok := e.Msg.(*Identity); ok {
 		dst = appendMemberID(dst, m.AckedBy)
 	}
@@ -59,11 +64,14 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 		e.Version = version
 	}
 	e.Epoch = d.instance()
+	if version >= functionsVersion && kind.carriesFunctions() {
+		e.Functions = FunctionSet(d.Text())
+	}
 	e.Msg = decodeMessage(&d, kind)
 	if m, ok := e.Msg.(*Identity); ok {
 		m.AckedBy = MemberID(d.U32())
 	}
-	if e.Msg == nil || !d.Done() {
+	if e.Msg == nil || !d.Done() || !e.Functions.wellFormed() {
 		return Envelope{}, fmt.Errorf("%w: kind %d, %d bytes", ErrEnvelope, kind, len(b))
 	}
 	return e, nil

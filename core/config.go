@@ -55,6 +55,8 @@ type Config struct {
 	// Speaks is the newest version that this node speaks; 0: Version. Only simulated nodes
 	// speak an older one.
 	Speaks byte
+	// Functions are the user functions of this node's state machine, at most MaxFunctions.
+	Functions FunctionSet
 }
 
 // Rule says which votes make an update chosen.
@@ -94,6 +96,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("core: the TLog directory has no incarnation")
 	case !validDelta(c.Alpha, c.Delta):
 		return fmt.Errorf("core: delta %d, allowed are %d to %d", c.Delta, c.Alpha+1, maxAcceptValues)
+	case !c.Functions.wellFormed():
+		return fmt.Errorf("core: this build has %d user functions, at most %d are allowed", len(c.Functions)/functionHashBytes, MaxFunctions)
 	case c.LeasePeriod < MinLease || c.LeasePeriod > MaxLease:
 		return fmt.Errorf("core: lease period %v, allowed are %v to %v", c.LeasePeriod, MinLease, MaxLease)
 	}

@@ -12,6 +12,7 @@ func (n *Node) onDeliver(env *Envelope) {
 		return
 	}
 	n.heardVersion(env)
+	n.noteFunctions(env)
 	n.noteVote(env)
 	if !env.ToInc.IsZero() && env.ToInc != n.cfg.Incarnation {
 		n.countRefusal("addressed to an earlier incarnation")
@@ -255,7 +256,11 @@ func (n *Node) onMemberMessage(env *Envelope) {
 
 // envelope addresses a message to a seat.
 func (n *Node) envelope(to Seat, msg Message) Envelope {
-	return Envelope{From: n.cfg.Self, To: to, Cluster: n.Cluster(), FromInc: n.cfg.Incarnation, ToInc: n.addressee(to, msg), Epoch: n.members.Epoch, Msg: msg}
+	env := Envelope{From: n.cfg.Self, To: to, Cluster: n.Cluster(), FromInc: n.cfg.Incarnation, ToInc: n.addressee(to, msg), Epoch: n.members.Epoch, Msg: msg}
+	if msg != nil && msg.Kind().carriesFunctions() {
+		env.Functions = n.cfg.Functions
+	}
+	return env
 }
 
 // addressee is the disk that votes in a seat, else the one that last spoke from there. A node

@@ -73,7 +73,7 @@
 //	setting, locality               which datacentres count, and an operator's orders about them
 //	digests                         which state machine has diverged
 //	logtracker, pace, rng           what is durable, how much is in flight, random numbers
-//	version                         clusters in which nodes run different builds
+//	version, functions              clusters in which nodes run different builds
 //	codec, codec_snapshot, decode   how messages are encoded
 //	status, votes, trace            what a host may look at; the roles; spec actions
 //	explorer, planted               not for servers: copies and fingerprints; builds with planted bugs

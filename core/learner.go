@@ -31,6 +31,7 @@ type peer struct {
 	unansweredSince Time        // since when it is asked for entries that it has, and sends none; 0: it isn't
 	acked           Acknowledged
 	spoken          spoken
+	functions       heardFunctions
 	vote            heardVote // for status only: no decision depends on it
 
 	voter        *Member     // in this epoch; nil: none

@@ -47,7 +47,9 @@ type Envelope struct {
 	Epoch Instance
 	// Version is the one that it is written in, which both ends speak; 0: OldestVersion.
 	Version byte
-	Msg     Message
+	// Functions are the sender's user functions, with some kinds of messages (functions.go).
+	Functions FunctionSet
+	Msg       Message
 }
 
 type (

@@ -26,10 +26,12 @@ type StateMachine interface {
 	// Admit says whether an update may enter the log: it looks at the update and at
 	// fixed limits, not at the state. What passed can't stop a node later. Any goroutine.
 	Admit(update []byte) error
+	// Functions returns the names of the user functions that it can execute. They never change.
+	Functions() []string
 	// Apply executes instance i, the one after Applied: one result per update of a
 	// batch, none for control entries, nor if they aren't wanted: then it spends nothing
 	// on them. Each result goes to ReleaseResult. It is total; an error says that the own
-	// state can't be read any more, and this node must not go on with it.
+	// state can't be read any more, or is a *MissingFunctionError: this node must not go on.
 	Apply(i Instance, v Value, wanted bool) ([]any, error)
 	// Applied returns the last instance that was applied. Not during Apply.
 	Applied() Instance

@@ -26,14 +26,16 @@ const (
 	KindLocality byte = 4
 	// KindVersion raises the cluster's version: u8 (version.go).
 	KindVersion byte = 5
-	// KindBatch2 is a batch like KindBatch, proposed while the cluster spoke version 2 or
-	// higher. So an entry does the same on every node and at every replay, whatever the
+	// KindBatch2 is a batch like KindBatch, proposed while the cluster spoke version 2 to
+	// 4. So an entry does the same on every node and at every replay, whatever the
 	// cluster speaks by then.
 	KindBatch2 byte = 6
 	// KindMembers is the next Membership (membership.go).
 	KindMembers byte = 7
 	// KindNoop fills an instance before a boundary (boundary.go); it has no bytes.
 	KindNoop byte = 8
+	// KindBatch5 is a batch that was proposed while the cluster spoke version 5 or higher.
+	KindBatch5 byte = 9
 )
 
 var noop = Value{KindNoop}
@@ -101,7 +103,9 @@ func (v Value) Kind() byte {
 }
 
 // IsBatch reports whether the value holds updates of clients.
-func (v Value) IsBatch() bool { return v.Kind() == KindBatch || v.Kind() == KindBatch2 }
+func (v Value) IsBatch() bool {
+	return v.Kind() == KindBatch || v.Kind() == KindBatch2 || v.Kind() == KindBatch5
+}
 
 // Sets reports whether the value is a control entry that a Setting keeps.
 func (v Value) Sets() bool {
@@ -145,7 +149,7 @@ func (v Value) Updates() ([][]byte, error) {
 			return nil, fmt.Errorf("%w: no-op of %d bytes", errValue, len(v))
 		}
 		return nil, nil
-	case KindBatch, KindBatch2:
+	case KindBatch, KindBatch2, KindBatch5:
 		return batchUpdates(v[1:])
 	default:
 		return nil, fmt.Errorf("%w: kind %d", errValue, v[0])

@@ -20,10 +20,12 @@ import "fmt"
 //	3  members change: KindMembers, KindNoop, provisional waivers, Report, the epoch in envelopes
 //	4  users and roles: updates with their caller's name, changes of users; stores and
 //	   snapshots hold them
+//	5  user functions: nodes say which they have; in a KindBatch5 calls have a bound, and
+//	   a node that lacks the function stops
 const (
 	OldestVersion = Version - 1
 	// Version is the newest that this build speaks.
-	Version byte = 4
+	Version byte = 5
 )
 
 // NewerError says that a cluster has gone on to a version that this build doesn't speak.
@@ -85,7 +87,10 @@ func (n *Node) checkVersion(accepted []Entry) error {
 // Batch encodes updates as one value of the cluster's version.
 func (n *Node) Batch(updates [][]byte) Value {
 	v := EncodeBatch(updates)
-	if version, _ := n.Version(); version > 1 {
+	switch version, _ := n.Version(); {
+	case version >= functionsVersion:
+		v[0] = KindBatch5
+	case version > 1:
 		v[0] = KindBatch2
 	}
 	return v
@@ -149,6 +154,8 @@ func (n *Node) foundedWith(voters SeatSet) byte {
 // Needs returns the lowest version in which a value can be read.
 func (v Value) Needs() byte {
 	switch {
+	case v.Kind() == KindBatch5:
+		return functionsVersion
 	case v.Kind() == KindBatch2:
 		return 2
 	case v.Kind() == KindMembers, v.Kind() == KindNoop, v.Kind() == KindLocality && len(v) > 2 && v[2] > 1:

@@ -86,7 +86,7 @@ func TestVersion_AClusterBeginsWithWhatAllOfItsVotersSpeak(t *testing.T) {
 		v, since := m.node.Version()
 		require.Equal(t, old, v == OldestVersion)
 		require.Zero(t, since, "no entry brought it")
-		require.Equal(t, KindBatch2, m.node.Batch([][]byte{nil}).Kind())
+		require.Equal(t, map[bool]byte{true: KindBatch2, false: KindBatch5}[old], m.node.Batch([][]byte{nil}).Kind())
 	}
 }
 
@@ -111,7 +111,7 @@ func TestVersion_WaitsForASilentVoterAndNotForAWipedOne(t *testing.T) {
 func TestNewerError_SaysWhatToDo(t *testing.T) {
 	newer := append([]byte{settingVersion + 1, Version + 1, 7, 0, 0, 0, 0, 0, 0, 0}, "what nobody knows yet"...)
 	_, err := DecodeSetting(newer)
-	require.EqualError(t, err, "this cluster speaks version 5 since instance 7, this build up to 4: start the newer build again")
+	require.EqualError(t, err, "this cluster speaks version 6 since instance 7, this build up to 5: start the newer build again")
 }
 
 // What a version has no words for is not said in it.
@@ -124,5 +124,6 @@ func TestEnvelope_SaidIn(t *testing.T) {
 			require.Equal(t, string(v) != string(VersionValue(Version)), e.SaidIn(OldestVersion), "%T with a value of kind %d", m, v.Kind())
 		}
 	}
+	require.False(t, (&Envelope{Msg: &Accept{Values: []Value{{KindBatch5, 0, 0, 0, 0}}}}).SaidIn(functionsVersion-1))
 	require.False(t, (&Envelope{Msg: &Identity{Genesis: &Genesis{Version: Version}}}).SaidIn(OldestVersion))
 }

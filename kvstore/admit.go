@@ -7,7 +7,7 @@ import (
 )
 
 // Admit implements core.StateMachine: the update can be decoded, keeps the limits,
-// and the user function it calls exists. The error is a *command.Error, as the
+// and the user functions that it calls exist. The error is a *command.Error, as the
 // client gets it.
 func (s *Store) Admit(update []byte) error {
 	u, err := command.Decode(update)
@@ -19,6 +19,9 @@ func (s *Store) Admit(update []byte) error {
 	}
 	return s.opts.Limits.Check(u)
 }
+
+// Functions implements core.StateMachine. The names are in ascending order.
+func (s *Store) Functions() []string { return s.functionNames }
 
 // Grows implements core.StateMachine. It is false for a malformed update, which Admit refuses.
 func (s *Store) Grows(update []byte) bool {

@@ -24,12 +24,10 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 	results, updates := s.execute(i, v, wanted)
 	mutable.base.release()
 	mutable.base = nil
-	if mutable.err != nil {
+	if s.applyErr = s.failure(i); s.applyErr != nil {
 		for _, r := range results {
 			core.ReleaseResult(r)
 		}
-		s.failedReads.Add(1)
-		s.applyErr = s.withRepairAdvice(fmt.Errorf("kvstore: %s: instance %d can't be applied: %w", s.opts.Path, i, mutable.err))
 		return nil, s.applyErr
 	}
 	s.applied = i
@@ -45,6 +43,19 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 	return results, nil
 }
 
+// failure says why instance i was not executed as on the other nodes; nil if it was.
+func (s *Store) failure(i core.Instance) error {
+	if err := s.txn.mutable.err; err != nil {
+		s.failedReads.Add(1)
+		return s.withRepairAdvice(fmt.Errorf("kvstore: %s: instance %d can't be applied: %w", s.opts.Path, i, err))
+	}
+	if missing := s.txn.calls.missing; missing != nil {
+		missing.Instance = i
+		return missing
+	}
+	return nil
+}
+
 // freezeIfMemtableFull freezes between two freeze points if the mutable memtable has reached its
 // share of them (Options.MemtablesPerPoint), as it does on a node with little memory.
 func (s *Store) freezeIfMemtableFull() {
@@ -58,6 +69,7 @@ func (s *Store) freezeIfMemtableFull() {
 // execute carries out a value and adds it to the apply chain. It returns the results, if
 // they are wanted, and the number of updates.
 func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []any, count int) {
+	s.txn.calls.beginInstance(v)
 	updates, err := v.Updates()
 	if !v.IsBatch() || err != nil {
 		s.chain.begin(i, 0)

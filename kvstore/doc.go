@@ -18,7 +18,8 @@
 // A [Store] is deterministic (the same values give the same results, chain,
 // contents and freeze points on every node) and total: whatever bytes an instance
 // holds, Apply gives one result per update and goes on. What fails changes
-// nothing: a sequence, however deep its failing step, and a user function.
+// nothing: a sequence, however deep its failing step, and a user function. Only at a call of a
+// function that this build lacks it stops, since other nodes have executed that.
 //
 // # Memtables
 //
@@ -76,7 +77,7 @@
 //
 //   - The store: store.go, bind.go (which log it belongs to).
 //   - A write: admit.go, apply.go, txn.go (all or nothing), execute.go (each kind of update),
-//     pending.go (results).
+//     call.go (user functions), pending.go (results).
 //   - Memtables: entry.go, arena.go, memtable.go, mutable.go, base.go (the immutable memtable
 //     over the tree), rangesums.go.
 //   - A read: view.go, query.go, cursor.go (the merging iterator), emptyranges.go.

@@ -1,11 +1,7 @@
 package kvstore
 
 import (
-	"bytes"
-	"cmp"
-	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
@@ -45,7 +41,7 @@ func (t *txn) execute(u command.Update) command.Result {
 	case command.Sequence:
 		return t.sequence(u)
 	case command.UserFunction:
-		return t.callFunction(u)
+		return t.calls.execute(t, u)
 	case command.Nop:
 	default:
 		panic(fmt.Sprintf("kvstore: unknown update %T", u))
@@ -78,86 +74,4 @@ func (t *txn) store(key string, wanted command.Option) {
 	} else {
 		t.remove(key)
 	}
-}
-
-// callFunction runs a user function. It is the one place below the hosts that recovers:
-// the function is not ours, and a chosen update must not stop a node.
-func (t *txn) callFunction(u command.UserFunction) (result command.Result) {
-	fn := t.functions[u.Name]
-	if fn == nil {
-		return command.Failed(command.CodeBadInput, command.FunctionNotFound(u.Name))
-	}
-	tx := &functionTx{txn: t}
-	defer func() {
-		tx.txn = nil
-		if p := recover(); p != nil {
-			result = command.Failed(command.CodeUserFunctionFailure, panicText(p))
-		}
-	}()
-	answer, err := fn(tx, u.Arg)
-	if err != nil {
-		return failedCall(err)
-	}
-	if answer.Some {
-		answer.Bytes = append(make([]byte, 0, len(answer.Bytes)), answer.Bytes...)
-	}
-	return command.Result{Option: answer}
-}
-
-func failedCall(err error) command.Result {
-	var failure *command.Error
-	if errors.As(err, &failure) && failure.Code != command.CodeOK {
-		return command.Failed(failure.Code, failure.Message)
-	}
-	return command.Failed(command.CodeUserFunctionFailure, err.Error())
-}
-
-// panicText describes a panic without addresses, since the text enters the apply chain and must
-// be the same on every node.
-func panicText(p any) string {
-	switch p := p.(type) {
-	case error:
-		return fmt.Sprint(p) // its Error may panic in its turn
-	case string:
-		return p
-	default:
-		return fmt.Sprintf("panic of type %T", p)
-	}
-}
-
-// functionTx is what a user function gets, until it returns.
-type functionTx struct{ txn *txn }
-
-// Get implements command.Tx.
-func (f *functionTx) Get(key string) command.Option {
-	v, found := f.txn.find(key)
-	if !found {
-		return command.None
-	}
-	return command.Some(f.txn.mutable.read(&v))
-}
-
-// Set implements command.Tx.
-func (f *functionTx) Set(key string, value []byte) { f.txn.set(key, bytes.Clone(value)) }
-
-// Delete implements command.Tx.
-func (f *functionTx) Delete(key string) bool { return f.txn.remove(key) }
-
-// Range implements command.Tx.
-func (f *functionTx) Range(first, last command.Bound, limit int) []command.Entry {
-	if limit == 0 {
-		return nil
-	}
-	var entries []command.Entry
-	mutable := &f.txn.mutable
-	c := newCursor(mutable.base, &f.txn.writeSet, &mutable.memtable)
-	seekFirst(&c, first)
-	var failed error
-	err := walkKeys(&c, last.AdmitsAsUpper, limit, readingVisitor(func(key string, value []byte) {
-		entries = append(entries, command.Entry{Key: strings.Clone(key), Value: bytes.Clone(value)})
-	}, &failed).boundTo(&c))
-	if err = cmp.Or(err, failed); err != nil {
-		mutable.fail(err)
-	}
-	return entries
 }

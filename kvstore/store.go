@@ -25,9 +25,9 @@ const (
 // DefaultHistoryBytes is how many bytes of the newest changes are kept for watchers, by default.
 const DefaultHistoryBytes = 32 << 20
 
-// Options are fixed for the life of a Store. Functions, CheckpointEntries and
-// CheckpointBytes must be the same on all nodes of a cluster: with other freeze points
-// digests are not compared.
+// Options are fixed for the life of a Store. CheckpointEntries and CheckpointBytes must be the
+// same on all nodes of a cluster: with other freeze points digests are not compared. So must be
+// what a function of one name does.
 type Options struct {
 	Disk  disk.Disk   // nil: a store in memory only, without checkpoints
 	Path  string      // of the store file on Disk
@@ -76,9 +76,10 @@ func (o *Options) tree() tree.Options {
 // Store is the state machine of one node. It implements core.StateMachine, which says which
 // methods belong to the apply job, which to the owner (the node's loop), and which may overlap.
 type Store struct {
-	opts    Options
-	base    atomicBase // what the apply job and the owner share
-	changes *history.Recorder
+	opts          Options
+	base          atomicBase // what the apply job and the owner share
+	changes       *history.Recorder
+	functionNames []string
 
 	// These fields belong to the apply job.
 	applied      core.Instance
@@ -126,7 +127,7 @@ func New(opts Options) *Store {
 
 func newStore(opts Options) *Store {
 	s := &Store{opts: opts, chain: newChainHasher(), changes: history.NewRecorder(opts.HistoryBytes)}
-	s.txn.functions = opts.Functions
+	s.txn.calls.functions, s.functionNames = opts.Functions, opts.Functions.Names()
 	s.txn.mutable = newMutableMemtable(s.changes)
 	s.base.p.Store(&base{})
 	return s

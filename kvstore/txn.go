@@ -17,7 +17,7 @@ import (
 // Arakoon.
 type txn struct {
 	mutable         mutableMemtable
-	functions       command.Functions
+	calls           calls
 	atomic          bool        // a sequence or a user function runs
 	writeSet        memtable    // empty unless atomic
 	knownEmpty      emptyRanges // ranges that the prefix tombstones of writeSet have emptied
@@ -66,6 +66,7 @@ func (t *txn) run(u command.Update) outcome {
 // atomically executes an update all or nothing.
 func (t *txn) atomically(u command.Update) command.Result {
 	entries, bytes := t.mutable.writtenEntries, t.mutable.writtenBytes
+	t.calls.beginUpdate()
 	t.atomic = true
 	result := t.execute(u)
 	t.atomic = false
@@ -106,6 +107,21 @@ func (t *txn) find(key string) (v tree.Value, found bool) {
 		}
 	}
 	return t.mutable.find(key)
+}
+
+// read returns the bytes of a value that was found.
+func (t *txn) read(v *tree.Value) []byte { return t.mutable.read(v) }
+
+// ascend calls fn with the entries within the bounds, limit at most, until it gives false.
+func (t *txn) ascend(first, last command.Bound, limit int, fn func(key string, v tree.Value) bool) {
+	if limit == 0 {
+		return
+	}
+	c := newCursor(t.mutable.base, &t.writeSet, &t.mutable.memtable)
+	seekFirst(&c, first)
+	if err := walkKeys(&c, last.AdmitsAsUpper, limit, visitor{fn: fn}.boundTo(&c)); err != nil {
+		t.mutable.fail(err)
+	}
 }
 
 // has reports whether a key is there.

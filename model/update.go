@@ -29,6 +29,7 @@ type transaction struct {
 	base      state
 	writes    map[string]command.Option
 	functions command.Functions
+	callBytes int // what its calls have read and written
 }
 
 func (t *transaction) content() state {
@@ -121,8 +122,11 @@ func (t *transaction) call(u command.UserFunction) (r command.Result) {
 		if p := recover(); p != nil {
 			r = command.Failed(command.CodeUserFunctionFailure, panicText(p))
 		}
+		if t.callBytes += len(r.Option.Bytes) + len(r.Message); t.callBytes > command.MaxCallBytes {
+			r = command.Failed(command.CodeBadInput, command.CallTooLarge(u.Name))
+		}
 	}()
-	value, err := fn(functionTx{t}, u.Arg)
+	value, err := fn(functionTx{t}, clone(u.Arg))
 	var failure *command.Error
 	switch {
 	case errors.As(err, &failure) && failure.Code != command.CodeOK:
@@ -130,7 +134,7 @@ func (t *transaction) call(u command.UserFunction) (r command.Result) {
 	case err != nil:
 		return command.Failed(command.CodeUserFunctionFailure, err.Error())
 	}
-	return command.Result{Option: value}
+	return command.Result{Option: clone(value)}
 }
 
 // panicText is an error's or a string's text, else the type of what was thrown.
@@ -147,16 +151,44 @@ func panicText(p any) string {
 // functionTx implements command.Tx.
 type functionTx struct{ t *transaction }
 
-func (f functionTx) Get(key string) command.Option { return f.t.get(key) }
+// count counts one access, and ends a function that has done too much.
+func (f functionTx) count(key string, value []byte) {
+	if f.t.callBytes += command.CallAccessBytes + len(key) + len(value); f.t.callBytes > command.MaxCallBytes {
+		panic("too much")
+	}
+}
 
-func (f functionTx) Set(key string, value []byte) { f.t.writes[key] = command.Some(value) }
+func (f functionTx) Get(key string) command.Option {
+	value := f.t.get(key)
+	f.count(key, value.Bytes)
+	return clone(value)
+}
+
+func (f functionTx) Set(key string, value []byte) {
+	f.count(key, value)
+	f.t.writes[key] = clone(command.Some(value))
+}
 
 func (f functionTx) Delete(key string) bool {
+	f.count(key, nil)
 	before := f.t.get(key)
 	f.t.writes[key] = command.None
 	return before.Some
 }
 
 func (f functionTx) Range(first, last command.Bound, limit int) []command.Entry {
-	return entries(lowest(between(f.t.content(), first, last), limit))
+	f.count(first.Key+last.Key, nil)
+	found := entries(lowest(between(f.t.content(), first, last), limit))
+	for _, e := range found {
+		f.count(e.Key, e.Value)
+	}
+	return found
+}
+
+// clone keeps a function from changing what the store holds.
+func clone(o command.Option) command.Option {
+	if !o.Some {
+		return command.None
+	}
+	return command.Some([]byte(string(o.Bytes)))
 }

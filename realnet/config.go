@@ -69,7 +69,7 @@ type Config struct {
 	ReadOnly bool
 
 	TLS       TLS
-	Functions command.Functions // user functions, the same on every node
+	Functions command.Functions // user functions; a name means the same on every node
 	Limits    guard.Limits
 	Log       *slog.Logger // nil: discarded
 

@@ -35,6 +35,7 @@ type verb struct {
 var verbs = []verb{
 	{"alerts", "each alert rule fires in a real Prometheus, and ends after the repair", alerts.Run},
 	{"attack", "hostile clients and peers, beside clients that must not notice", attack.Run},
+	{"functions", "a build with one user function more is rolled in, under load that calls it", torture.Functions},
 	{"golden", "the OCaml Arakoon's recorded traffic, answered byte for byte", golden.Run},
 	{"heal", "disks lost under load, one after the other: each node votes again by itself", torture.Heal},
 	{"members", "machines added, removed and replaced under load: no update refused", torture.Members},

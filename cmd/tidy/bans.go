@@ -36,6 +36,7 @@ var bannedImports = []struct{ path, reason string }{
 var allowedImports = []struct{ dir, path, reason string }{
 	{"core/replica", "sync/atomic", "many goroutines read the published pair"},
 	{"kvstore", "sync/atomic", "counts of immutable views that many goroutines hold"},
+	{"kvstore/function", "context", "a call passes it on to the client"},
 }
 
 // bannedFuncs may not be called or named.
@@ -136,6 +137,9 @@ func (s *source) checkBannedFunc(n *ast.SelectorExpr, names map[string]string) [
 	pkg, ok := n.X.(*ast.Ident)
 	if !ok {
 		return nil
+	}
+	if s.Dir() == "kvstore/function/functiontest" && n.Sel.Name == "Sleep" {
+		return nil // it moves the virtual clock of a test
 	}
 	for _, b := range bannedFuncs {
 		if names[pkg.Name] == b.pkg && slices.Contains(b.names, n.Sel.Name) {

@@ -52,11 +52,13 @@ func newCited(root string, tree []*source) (*cited, error) {
 	})
 }
 
-// file is true of NAME.cfg and _test.go, which stand for many, and of what is built.
+// file is true of NAME.cfg and _test.go, which stand for many, of what is built, and of the files of
+// shop, the module that a reader of the documents writes.
 func (c *cited) file(from *source, what string) bool {
 	name := strings.TrimSuffix(path.Base(what), path.Ext(what))
 	return c.files[what] || c.files[path.Join(from.Dir(), what)] ||
-		name == strings.ToUpper(name) || name[0] == '_' || strings.HasPrefix(what, "bin/") || strings.HasPrefix(what, "sim-out/")
+		name == strings.ToUpper(name) || name[0] == '_' || strings.HasPrefix(what, "bin/") || strings.HasPrefix(what, "sim-out/") ||
+		strings.HasPrefix(what, "shop/")
 }
 
 // test takes the beginning of a name, too: what follows may be left out.

@@ -30,6 +30,8 @@ var ownRules = []ownRule{
 	{"kvstore/command", nil, "the vocabulary is shared by store, model and clients, so it drags nothing along"},
 	{"kvstore/watch", nil, "clients link it"},
 	{"kvstore/history", []string{"core", "kvstore/command", "kvstore/watch"}, "a watcher knows the store by an interface, and no host"},
+	{"kvstore/function", []string{"kvstore/command"}, "an application's functions are linked by its servers and its clients alike"},
+	{"kvstore/function/functiontest", []string{"core", "kvstore", "kvstore/command"}, "functions are tried in the real store"},
 	{"kvstore/access", []string{"core/le", "kvstore/command"}, "what a user may do depends on the command, never on what is stored"},
 	{"kvstore/tree", []string{"core", "core/disk"}, "the store file knows instances and a disk, not what its entries mean"},
 	{"kvstore/tree/treetest", []string{"core", "core/disk", "core/disk/simdisk", "kvstore/tree"}, "crashes need a disk that can crash"},
@@ -102,7 +104,7 @@ var testModules = []string{
 
 // stdOnly lists folders whose production code imports no third-party module,
 // whatever a rule of a folder above says.
-var stdOnly = []string{"realnet/address", "realnet/certs", "realnet/client", "realnet/wire", "realnet/ini", "kvstore/command", "kvstore/watch"}
+var stdOnly = []string{"realnet/address", "realnet/certs", "realnet/client", "realnet/wire", "realnet/ini", "kvstore/command", "kvstore/function", "kvstore/watch"}
 
 // below reports whether dir is root or lies below it.
 func below(dir, root string) bool { return dir == root || strings.HasPrefix(dir, root+"/") }

@@ -18,7 +18,7 @@ type View = core.View
 // StateMachine is what a Replica drives; the contract is in core.
 type StateMachine = core.StateMachine
 
-// Errors of answers; test with errors.Is.
+// Errors of answers; test with errors.Is. After a *core.CallRefusedError nothing has happened, either.
 var (
 	// ErrNotMaster: nothing happened, the update may be sent elsewhere.
 	ErrNotMaster = errors.New("not the master")

@@ -136,7 +136,7 @@ func (r *Replica) finishApply(now core.Time, j *applyJob) {
 		for k := range j.done {
 			j.done[k].releaseResults()
 		}
-		r.stopWithError(now, fmt.Errorf("the store can't be read while instance %d is applied, so this node stops: %w", failed, j.err))
+		r.stopWithError(now, applyFailure(failed, j.err))
 		return
 	}
 	r.applier.applied = j.done[len(j.done)-1].instance
@@ -154,6 +154,14 @@ func (r *Replica) finishApply(now core.Time, j *applyJob) {
 	for k := range j.done {
 		r.answerProposal(&j.done[k])
 	}
+}
+
+// applyFailure says why a node stops at an instance.
+func applyFailure(i core.Instance, err error) error {
+	if errors.As(err, new(*core.MissingFunctionError)) {
+		return err
+	}
+	return fmt.Errorf("the store can't be read while instance %d is applied, so this node stops: %w", i, err)
 }
 
 // answerProposal answers the clients whose updates were proposed at this instance. If the

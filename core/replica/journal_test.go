@@ -106,6 +106,8 @@ func (j *journal) Admit(u []byte) error {
 	return nil
 }
 
+func (j *journal) Functions() []string { return nil }
+
 func (j *journal) Grows(u []byte) bool { return u[0] != '-' }
 
 func (j *journal) Apply(i core.Instance, v core.Value, _ bool) ([]any, error) {

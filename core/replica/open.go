@@ -12,8 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// Config is what Open needs. Core.Incarnation, NewCluster and ProcessID are filled in
-// by Open, from the directory and from Rand.
+// Config is what Open needs. Core.Incarnation, NewCluster, ProcessID and Functions are filled in
+// by Open, from the directory, from Rand and from the state machine.
 type Config struct {
 	Core           core.Config
 	Dir            string // of the TLog, on the Disk
@@ -151,6 +151,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	if cfg.Core.NewCluster.IsZero() {
 		cfg.Rand(cfg.Core.NewCluster[:])
 	}
+	cfg.Core.Functions = core.FunctionSetOf(sm.Functions())
 	opened.Restored.Applied = sm.Applied()
 	opened.Restored.Joins = opened.Kept
 	node, err := core.New(cfg.Core, opened.Restored, now)

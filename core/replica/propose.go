@@ -1,6 +1,11 @@
 package replica
 
-import "github.com/openvstorage/arakoon-go/core"
+import (
+	"errors"
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
 
 // Request is one client's update. Update is encoded once and never changed.
 type Request struct {
@@ -9,6 +14,7 @@ type Request struct {
 	Tag    any
 	// NeedsVersion is the lowest version of the cluster in which every node can execute Update.
 	NeedsVersion byte
+	Functions    []string // the user functions that Update calls
 
 	queuedAt core.Time // time of the first Flush that left it in the queue; 0 before
 }
@@ -110,6 +116,10 @@ func (r *Replica) Submit(req Request) {
 		r.answer(Answer{Tag: req.Tag, Err: ErrOldVersion})
 		return
 	}
+	if err := r.checkCalls(req.Functions); err != nil {
+		r.answer(Answer{Tag: req.Tag, Err: err})
+		return
+	}
 	if r.space.low && r.sm.Grows(req.Update) {
 		r.answer(Answer{Tag: req.Tag, Err: ErrDiskFull})
 		return
@@ -117,6 +127,20 @@ func (r *Replica) Submit(req Request) {
 	if !r.queue.push(req, &r.cfg.Limits) {
 		r.answer(Answer{Tag: req.Tag, Err: ErrBusy})
 	}
+}
+
+// checkCalls says why an update that calls these functions must not enter the log now. A new master
+// that can't tell yet is busy, so that clients try again by themselves.
+func (r *Replica) checkCalls(functions []string) error {
+	for _, name := range functions {
+		switch err := r.node.CheckCall(name); {
+		case errors.Is(err, core.ErrFunctionsUnknown):
+			return fmt.Errorf("%w: %w", ErrBusy, err)
+		case err != nil:
+			return err
+		}
+	}
+	return nil
 }
 
 // propose batches the queued updates into values and proposes them while the master's pipeline

@@ -173,6 +173,7 @@ type ProtocolStatus struct {
 	// cluster was founded with it). Speaks is the newest version that this node supports.
 	Version, Speaks byte
 	Since           core.Instance
+	Functions       []string // this node's user functions
 	Awaited         []string // datacentres whose votes are missing for a value that a majority has accepted
 	// Differences lists where the configuration file disagrees with the cluster, one sentence
 	// each.
@@ -188,7 +189,7 @@ type ProtocolStatus struct {
 func (r *Replica) protocolStatus() ProtocolStatus {
 	n := r.node
 	s := ProtocolStatus{Rule: n.Rule(), Setting: n.Setting(), Awaited: n.Awaited(), Differences: n.Differences(), Divergence: n.Divergence()}
-	s.Speaks = n.Speaks()
+	s.Speaks, s.Functions = n.Speaks(), r.sm.Functions()
 	s.Version, s.Since = n.Version()
 	s.Datacentres = n.Membership().Datacentres()
 	s.ChainsCompared, s.DigestsCompared = n.Compared()

@@ -42,7 +42,7 @@ func (r *Replica) stopWithError(now core.Time, why error) {
 	switch {
 	case r.stopping.failure != nil: // already stopping for an earlier error
 	case r.node.Role() != core.RoleMaster:
-		r.output.Fatal = why
+		r.output.Fatal, r.stopping.failure = why, why // no reader may see a half-applied instance meanwhile
 	default:
 		r.stopping.begun, r.stopping.failure, r.stopping.successorDeadline = true, why, core.Never
 		r.memoryFull = false // nothing will be applied any more

@@ -41,9 +41,15 @@ func QueryCaller(q Query) (user string, bare Query) {
 // changes of users.
 const UsersVersion = 4
 
+// FunctionsVersion is the cluster's version from which a master knows which user functions the nodes have.
+const FunctionsVersion = 5
+
 // NeedsVersion returns the version that a cluster must have reached before u may enter its log;
-// 0: any. An older node would take u for malformed, and its state would differ from then on.
+// 0: any. An older node would execute u otherwise, and its state would differ from then on.
 func NeedsVersion(u Update) byte {
+	if len(Calls(u)) > 0 {
+		return FunctionsVersion
+	}
 	switch u.(type) {
 	case UpdateAs, UserChange:
 		return UsersVersion

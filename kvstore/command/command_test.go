@@ -186,6 +186,9 @@ func TestFunctions_Check(t *testing.T) {
 	require.NoError(t, Functions(nil).Check(Nop{}))
 	want := &Error{Code: CodeBadInput, Message: `User function "other" could not be found`}
 	require.Equal(t, want, f.Check(UserFunction{Name: "other"}))
+	nested := Sequence{Updates: []Update{UserFunction{Name: "other"}, Sequence{Updates: []Update{UserFunction{Name: "known"}, UserFunction{Name: "other"}}}}}
+	require.Equal(t, []string{"known", "other"}, Calls(nested))
+	require.Equal(t, want, f.Check(nested))
 	require.Equal(t, want, Functions(nil).Check(UserFunction{Name: "other"}))
 	require.Panics(t, func() { f.Register("known", nil) })
 }

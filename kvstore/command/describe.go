@@ -140,8 +140,3 @@ func joinKeys(keys []string, separator string, maxBytes int) string {
 	}
 	return text.String()
 }
-
-// FunctionNotFound is the text of CodeBadInput for an unknown user function.
-func FunctionNotFound(name string) string {
-	return "User function " + Quote(name) + " could not be found"
-}

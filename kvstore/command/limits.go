@@ -19,6 +19,17 @@ const (
 	MaxSteps = 1 << 16
 )
 
+// The bound on the user functions of one update. It is checked while they run, by every node alike, so
+// it can change only with the cluster's version.
+const (
+	// MaxCallBytes is how much the calls of one update may read and write together: the keys, values
+	// and bounds that pass through Tx, and their results or the texts of their errors.
+	MaxCallBytes = 32 << 20
+	// CallAccessBytes is counted besides for each use of Tx, and for each entry of a range. It bounds
+	// the number of small accesses, during which all other updates wait.
+	CallAccessBytes = 128
+)
+
 // Size returns the bytes of the update in Arakoon's own encoding, which is what
 // its limit of 32 MiB measures: a four-byte tag, four bytes before every string
 // and list, one byte before every option. The caller's name doesn't count.

@@ -57,7 +57,8 @@ func TestUpdateAs_IsSeenThrough(t *testing.T) {
 		require.Equal(t, as, decoded)
 		require.Equal(t, []any{Size(u), Steps(u), limits.Check(u), Functions(nil).Check(u), MayClose(u), Keys(u), Describe(u) + ` as "alice"`},
 			[]any{Size(as), Steps(as), limits.Check(as), Functions(nil).Check(as), MayClose(as), Keys(as), Describe(as)})
-		require.Zero(t, NeedsVersion(u))
+		require.Equal(t, Calls(u), Calls(as))
+		require.Equal(t, map[bool]byte{true: FunctionsVersion}[MayClose(u)], NeedsVersion(u), "only calls need a version")
 	}
 	require.Equal(t, QueryKeys(Get{"k"}), QueryKeys(QueryAs{"alice", Get{"k"}}))
 }

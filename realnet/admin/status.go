@@ -148,7 +148,8 @@ func logPage(st *replica.Status) LogPage {
 }
 
 func storePage(st *replica.Status, s *kvstore.Stats) StorePage {
-	return StorePage{Checkpoint: uint64(st.Checkpoint), OlderCheckpoint: uint64(st.OlderCheckpoint), Writing: uint64(st.Immutable),
+	return StorePage{Functions: orEmpty(st.Protocol.Functions),
+		Checkpoint: uint64(st.Checkpoint), OlderCheckpoint: uint64(st.OlderCheckpoint), Writing: uint64(st.Immutable),
 		Keys: s.Keys, ContentDigest: s.Content.String(),
 		FileBytes: s.Tree.FileBytes, FreeBytes: s.Tree.FreePages * tree.PageSize, Height: s.Tree.Height,
 		CacheBytes: s.Cache.Bytes, CacheHits: s.Cache.Hits, CacheMisses: s.Cache.Misses,

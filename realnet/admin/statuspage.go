@@ -116,19 +116,20 @@ type StorePage struct {
 	Keys          uint64 `json:"keys"`
 	ContentDigest string `json:"content_digest"`
 
-	FileBytes     int64  `json:"file_bytes"`
-	FreeBytes     uint64 `json:"free_bytes"` // of the file, to be used again or given back
-	Height        int    `json:"height"`
-	CacheBytes    int64  `json:"cache_bytes"`
-	CacheHits     uint64 `json:"cache_hits"`
-	CacheMisses   uint64 `json:"cache_misses"`
-	MemoryEntries int    `json:"memory_entries"` // changes not yet in pages
-	MemoryBytes   uint64 `json:"memory_bytes"`
-	Checkpoints   int    `json:"checkpoints"`   // written since the start
-	PagesWritten  int    `json:"pages_written"` // by them
-	FailedReads   uint64 `json:"failed_reads"`  // that met a damaged page
-	Waits         bool   `json:"waits"`         // apply waits for the checkpoint being written
-	Upkeep        bool   `json:"upkeep"`        // pages are still to be freed, or the file made smaller, when there is time
+	FileBytes     int64    `json:"file_bytes"`
+	FreeBytes     uint64   `json:"free_bytes"` // of the file, to be used again or given back
+	Height        int      `json:"height"`
+	CacheBytes    int64    `json:"cache_bytes"`
+	CacheHits     uint64   `json:"cache_hits"`
+	CacheMisses   uint64   `json:"cache_misses"`
+	MemoryEntries int      `json:"memory_entries"` // changes not yet in pages
+	MemoryBytes   uint64   `json:"memory_bytes"`
+	Checkpoints   int      `json:"checkpoints"`   // written since the start
+	PagesWritten  int      `json:"pages_written"` // by them
+	FailedReads   uint64   `json:"failed_reads"`  // that met a damaged page
+	Waits         bool     `json:"waits"`         // apply waits for the checkpoint being written
+	Upkeep        bool     `json:"upkeep"`        // pages are still to be freed, or the file made smaller, when there is time
+	Functions     []string `json:"functions"`     // the user functions of this build
 }
 
 // DiskPage describes the free disk space.

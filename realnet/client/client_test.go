@@ -154,6 +154,8 @@ func TestErrorsSayWhatHappened(t *testing.T) {
 	require.ErrorContains(t, err, "shorter than 8388608")
 	_, err = c.UserFunction(ctx, "f", None)
 	require.ErrorIs(t, err, ErrUserFunction)
+	refused := &command.Error{Code: command.CodeBadInput, Message: command.CallRefused("f", "a node lacks it")}
+	require.Equal(t, ErrUserFunction, sentinelFor(refused, wire.OpSequence))
 	require.NoError(t, c.Set(ctx, "k", nil), "a failed user function disturbs nobody")
 	require.False(t, Retryable(err))
 }

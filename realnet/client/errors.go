@@ -29,7 +29,7 @@ var (
 	ErrLimit = errors.New("a limit is exceeded")
 	// ErrStale: no node has reached the stamp that AtLeast asks for.
 	ErrStale = errors.New("no node is fresh enough")
-	// ErrUserFunction: the user function failed, or does not exist; nothing was
+	// ErrUserFunction: the user function failed or did too much, or a node lacks it; nothing was
 	// changed.
 	ErrUserFunction = errors.New("the user function failed")
 	// ErrDenied: the client's user lacks a role, which Error.Message names; nothing was changed.
@@ -141,9 +141,9 @@ func Retryable(err error) bool {
 	return errors.Is(err, ErrNoMaster) || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrStale)
 }
 
-// sentinelFor is the package's error for a code that a server gave.
-func sentinelFor(code command.Code, op wire.Op) error {
-	switch code {
+// sentinelFor is the package's error for a failure that a server gave.
+func sentinelFor(e *command.Error, op wire.Op) error {
+	switch e.Code {
 	case command.CodeNotFound:
 		return ErrNotFound
 	case command.CodeAssertionFailed:
@@ -157,7 +157,7 @@ func sentinelFor(code command.Code, op wire.Op) error {
 	case command.CodeUserFunctionFailure:
 		return ErrUserFunction
 	case command.CodeBadInput:
-		if op == wire.OpUserFunction {
+		if op == wire.OpUserFunction || command.AboutCall(e.Message) {
 			return ErrUserFunction
 		}
 		if op == wire.OpChangeUser || op == wire.OpWatch {
@@ -195,5 +195,5 @@ func (s *attemptLog) fail(err, cause error) error {
 // refused returns the error of a call that a server has refused.
 func (s *attemptLog) refused(endpoint string, e *command.Error) error {
 	return &Error{Op: s.op.String(), Key: s.key, Attempts: s.attempts, Endpoint: endpoint,
-		Code: e.Code, Message: e.Message, Err: sentinelFor(e.Code, s.op)}
+		Code: e.Code, Message: e.Message, Err: sentinelFor(e, s.op)}
 }

@@ -13,12 +13,13 @@ import (
 
 // Call is an update, or a request for a view, on its way through the node's loop.
 type Call struct {
-	Update       []byte // encoded, until it is answered; nil: a run of reads that waits for a view
-	size         int    // of the update, in bytes
-	cost         int    // charged to the fair queue until the answer
-	needsVersion byte   // the cluster must speak it; 0: any
-	admitErr     error  // from Backend.Admit; if set, the update is refused
-	dirty        bool   // of reads: any view of this node will do, no lease is needed
+	Update       []byte   // encoded, until it is answered; nil: a run of reads that waits for a view
+	size         int      // of the update, in bytes
+	cost         int      // charged to the fair queue until the answer
+	needsVersion byte     // the cluster must speak it; 0: any
+	functions    []string // the user functions that it calls
+	admitErr     error    // from Backend.Admit; if set, the update is refused
+	dirty        bool     // of reads: any view of this node will do, no lease is needed
 	session      *session
 	op           wire.Op
 	valueBytes   int       // bytes of the value, for the statistics
@@ -46,7 +47,7 @@ func (c *Call) HandTo(r *replica.Replica) {
 	case c.Update == nil:
 		r.Read(c)
 	default:
-		r.Submit(replica.Request{Update: c.Update, Err: c.admitErr, NeedsVersion: c.needsVersion, Tag: c})
+		r.Submit(replica.Request{Update: c.Update, Err: c.admitErr, NeedsVersion: c.needsVersion, Functions: c.functions, Tag: c})
 	}
 }
 
@@ -91,17 +92,27 @@ func (c *Call) drop() {
 
 // result is the answer to an update as the protocol has it, unless it is pending.
 func (c *Call) result() command.Result {
-	err := c.answer.Err
-	var e *command.Error
-	switch {
-	case err == nil:
+	if c.answer.Err == nil {
 		return c.answer.Result.(command.Result)
+	}
+	return c.failure(c.answer.Err)
+}
+
+// failure is the result of an update that the Replica has answered with an error.
+func (c *Call) failure(err error) command.Result {
+	var e *command.Error
+	var lacks *core.CallRefusedError
+	switch {
 	case errors.As(err, &e):
 		return command.Failed(e.Code, e.Message)
 	case errors.Is(err, replica.ErrNotMaster):
 		return command.Failed(command.CodeNotMaster, wire.MsgNotMaster)
 	case errors.Is(err, replica.ErrBusy):
 		return command.Failed(command.CodeMaxConnections, MsgBusy)
+	case errors.As(err, &lacks):
+		return command.Failed(command.CodeBadInput, command.CallRefused(lacks.Function, "node "+lacks.Node+" lacks it: start a build that has it there"))
+	case errors.Is(err, replica.ErrOldVersion) && len(c.functions) > 0:
+		return command.Failed(command.CodeBadInput, command.CallRefused(c.functions[0], err.Error()))
 	case errors.Is(err, replica.ErrDiskFull), errors.Is(err, replica.ErrOldVersion): // the connection stays: other updates pass
 		return command.Failed(command.CodeBadInput, err.Error())
 	case errors.Is(err, replica.ErrOutcomeUnknown):

@@ -45,7 +45,7 @@ func (s *session) newCall(r *wire.Request) (c *Call, alive bool) {
 		return nil, s.failWith(err)
 	}
 	signed := s.signUpdate(r.Update)
-	c = &Call{Update: command.Encode(signed), needsVersion: command.NeedsVersion(signed), session: s, op: r.Op,
+	c = &Call{Update: command.Encode(signed), needsVersion: command.NeedsVersion(signed), functions: command.Calls(signed), session: s, op: r.Op,
 		valueBytes: valueBytes(r.Update), receivedAt: time.Now(), mayClose: command.MayClose(r.Update)}
 	c.cost = len(c.Update) + stepCost*(1+command.Steps(r.Update))
 	r.Update = nil // free the much larger decoded form before the call waits
@@ -54,7 +54,7 @@ func (s *session) newCall(r *wire.Request) (c *Call, alive bool) {
 }
 
 // refusal says why this node doesn't take an update; nil if it does. The checks have Arakoon's order: the
-// value's size and the user function's name, the master, the update's size.
+// value's size and the user functions' names, the master, the update's size.
 func (v *Service) refusal(u command.Update) error {
 	if err := v.cfg.Functions.Check(u); err != nil {
 		return err

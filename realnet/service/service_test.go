@@ -290,6 +290,27 @@ func TestService_UserFunctionsHoldBackWhatFollows(t *testing.T) {
 	}
 }
 
+// The master is told which functions an update calls. Its refusal says what to do, and keeps the connection.
+func TestService_ARefusedCallNamesTheNode(t *testing.T) {
+	d := newFakeBackend(t)
+	d.hold = true
+	nothing := func(command.Tx, command.Option) (command.Option, error) { return command.None, nil }
+	p := nettest.Connect(t, d.serve(func(v *Service) { v.cfg.Functions = command.Functions{"f": nothing} }))
+	for k, c := range []struct {
+		err  error
+		says string
+	}{
+		{&core.CallRefusedError{Function: "f", Node: "n2"}, "node n2 lacks it: start a build that has it there"},
+		{replica.ErrOldVersion, replica.ErrOldVersion.Error()},
+	} {
+		p.Send(wire.AppendUpdate(nil, command.Sequence{Updates: []command.Update{command.UserFunction{Name: "f"}}}))
+		calls := d.waitHeld(k + 1)[k:]
+		require.Equal(t, []string{"f"}, calls[0].functions)
+		require.Equal(t, command.Failed(command.CodeBadInput, `User function "f" was not called: `+c.says), calls[0].failure(c.err))
+		d.answer(calls, c.err)
+	}
+}
+
 // A wait for the last answer to leave tells that it ends the connection.
 func TestService_TheEndIsKnownBeforeIdleness(t *testing.T) {
 	s := newSession(&Service{}, nil)

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"maps"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -9,7 +10,6 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/choice"
 	"github.com/openvstorage/arakoon-go/sim/config"
 	"github.com/openvstorage/arakoon-go/sim/trace"
-	"github.com/openvstorage/arakoon-go/sim/workload"
 )
 
 // Operators replace builds one node at a time, and sometimes back again: in some runs a
@@ -65,29 +65,45 @@ func (n *Node) goesOn(version byte, since core.Instance) {
 	n.Needs = version
 }
 
-// sendable takes the caller's name off an update until the cluster has the version for it, as a
-// host does. A change of users keeps it: the replica must refuse that.
-func (w *World) sendable(op workload.Operation) workload.Operation {
-	_, bare := command.Caller(op.Update)
-	if command.NeedsVersion(bare) == 0 && w.Truth.Ghost.VersionAt(w.Truth.Ghost.Prefix) < command.UsersVersion {
-		op.Update = bare
+// functions is how the builds of a node differ from others in their user functions.
+type functions struct {
+	LacksFunction string                     // its next process is built without this one; "": with all
+	Missed        *core.MissingFunctionError // the call at which a process has stopped
+}
+
+// ofBuild returns those of all functions that the node's build has.
+func (f *functions) ofBuild(all command.Functions) command.Functions {
+	some := maps.Clone(all)
+	delete(some, f.LacksFunction)
+	return some
+}
+
+// missesFunction reports whether a process has stopped at a call of the function that it lacks.
+// Its next one has it.
+func (f *functions) missesFunction(err error) bool {
+	if !errors.As(err, &f.Missed) || f.Missed.Function != f.LacksFunction {
+		return false
 	}
-	return op
+	f.LacksFunction = ""
+	return true
 }
 
 // submit hands an update to the replica.
 func (n *Node) submit(r *Request) {
-	n.Replica.Submit(replica.Request{Update: r.Encoded, Err: n.Replica.Admit(r.Encoded), Tag: r, NeedsVersion: command.NeedsVersion(r.Op.Update)})
+	n.Replica.Submit(replica.Request{Update: r.Encoded, Err: n.Replica.Admit(r.Encoded), Tag: r,
+		NeedsVersion: command.NeedsVersion(r.Op.Update), Functions: command.Calls(r.Op.Update)})
 }
 
-// tooEarly reports whether the request was refused for the cluster's version. That may last for
-// the whole run, so its client goes on with the next one.
-func (r *Request) tooEarly() bool {
-	return r.Outcome == NothingHappened && r.Refused == replica.ErrOldVersion.Error()
+// forBuilds reports whether an update was refused for the builds that nodes have: for their version,
+// or for a function that one lacks. That may last for the whole run, so its client goes on with the next.
+func forBuilds(err error) bool {
+	var refusal *command.Error
+	return errors.Is(err, replica.ErrOldVersion) || errors.As(err, new(*core.CallRefusedError)) ||
+		errors.As(err, &refusal) && command.AboutCall(refusal.Message)
 }
 
 // checkVersion is check same-state for the build before, whose processes run this build's store
-// here: a real one would fail on an update of a later version, where the others execute it.
+// here: a real one would execute an update of a later version otherwise than the others.
 func (n *Node) checkVersion(r *Request) {
 	needs := command.NeedsVersion(r.Op.Update)
 	if needs != 0 && needs > n.W.Truth.Ghost.VersionAt(r.Instance) {

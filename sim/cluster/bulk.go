@@ -51,7 +51,7 @@ func (b *Bulk) tick() {
 	b.n++
 	op := workload.Operation{Update: b.update()}
 	if w.Opts.Users > 0 {
-		op = w.sendable(op.As(workload.Admin))
+		op = op.As(workload.Admin)
 	}
 	n := w.Nodes[holder]
 	r := &Request{Op: op, Encoded: command.Encode(op.Update), Sent: w.Now, OnAnswer: func(*Request) { b.underWay = false }}

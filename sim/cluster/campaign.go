@@ -37,7 +37,7 @@ func (n *Node) MaySay(err error) *oracle.Violation {
 	w := n.W
 	refuses := n.Gap != NoGap || w.Nemesis.Away().Has(n.Seat)
 	switch {
-	case n.MayStop, n.Replica == nil && n.NoRoom > w.Now && errors.Is(err, disk.ErrFull):
+	case n.missesFunction(err), n.MayStop, n.Replica == nil && n.NoRoom > w.Now && errors.Is(err, disk.ErrFull):
 		return nil
 	case !refuses:
 		return oracle.Violated("liveness", "the process of n%d ended by itself, and should go on: %v", n.Seat, err)

@@ -50,14 +50,15 @@ type Request struct {
 	Sent    int64 // true time, ns
 	Taken   int64 // when a process took it in
 
-	ended    bool // nobody waits for it any more
-	Outcome  outcome
-	Instance core.Instance
-	result   command.Result
-	Reply    command.Answer
-	Refused  string // why it was
-	err      error  // that an order was answered with
-	OnAnswer func(*Request)
+	ended     bool // nobody waits for it any more
+	Outcome   outcome
+	Instance  core.Instance
+	result    command.Result
+	Reply     command.Answer
+	Refused   string // why it was
+	forBuilds bool   // refused for the builds that nodes have
+	err       error  // that an order was answered with
+	OnAnswer  func(*Request)
 
 	// On a pipe:
 	Pipe   *Pipe
@@ -119,7 +120,7 @@ func (c *Client) issue() {
 
 // draw draws the client's next operation.
 func (c *Client) draw() workload.Operation {
-	return c.w.sendable(workload.New(&c.w.Opts, c.w.Choose).Draw(c.Id, c.n, c.seen))
+	return workload.New(&c.w.Opts, c.w.Choose).Draw(c.Id, c.n, c.seen)
 }
 
 // Send sends a request to the node that the client believes in.
@@ -175,7 +176,7 @@ func (c *Client) answered(r *Request) {
 	if c == nil || c.Current != r || r.ended {
 		return
 	}
-	if r.Outcome != NothingHappened || r.tooEarly() {
+	if r.Outcome != NothingHappened || r.forBuilds {
 		c.end(r)
 		return
 	}
@@ -387,9 +388,9 @@ func (n *Node) Answer(a *replica.Answer) {
 	switch {
 	case r.Order != nil:
 		n.obeyed(r, a.Err)
-	case errors.Is(a.Err, replica.ErrNotMaster), errors.Is(a.Err, replica.ErrBusy), errors.Is(a.Err, replica.ErrOldVersion),
+	case errors.Is(a.Err, replica.ErrNotMaster), errors.Is(a.Err, replica.ErrBusy), forBuilds(a.Err),
 		errors.Is(a.Err, replica.ErrDiskFull), errors.Is(a.Err, replica.ErrNoView), errors.Is(a.Err, replica.ErrReadOnly):
-		r.Refused = a.Err.Error()
+		r.Refused, r.forBuilds = a.Err.Error(), forBuilds(a.Err)
 		n.W.Watch.refused(r, a.Err)
 		if r.Op.Update != nil && !r.told {
 			n.W.Truth.submissions.Refused(r.Encoded)

@@ -29,6 +29,7 @@ func (n *Node) openStore(d disk.Disk) (*machine, error) {
 	if change := n.W.Script.Store; change != nil {
 		change(&opts)
 	}
+	opts.Functions = n.ofBuild(opts.Functions)
 	s, err := kvstore.Open(opts)
 	if err != nil {
 		return nil, err

@@ -30,6 +30,7 @@ type Node struct {
 	exchanges
 	looked
 	judged
+	functions
 	Disk      *simdisk.Mem
 	Clk       Clock
 	Ledger    *oracle.Ledger

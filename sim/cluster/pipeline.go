@@ -198,7 +198,7 @@ func (p *Pipe) end(o outcome) {
 func (p *Pipe) conclude(r *Request) {
 	c := p.Client
 	r.ended = true
-	if r.Outcome == NothingHappened && !r.tooEarly() {
+	if r.Outcome == NothingHappened && !r.forBuilds {
 		c.again = append(c.again, r.Op)
 		return
 	}

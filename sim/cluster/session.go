@@ -145,10 +145,10 @@ func (p *Pipe) settle(r *Request, o outcome) {
 }
 
 // ends reports whether an answer ends the connection: what a user function failed with,
-// or a refusal; a full disk still takes deletes, and an old version all other updates.
+// or a refusal; a full disk still takes deletes, and other builds all other updates.
 func (r *Request) ends() bool {
 	return r.Outcome == Success && r.result.Code.Closes() ||
-		r.Outcome == NothingHappened && r.Refused != replica.ErrDiskFull.Error() && !r.tooEarly()
+		r.Outcome == NothingHappened && r.Refused != replica.ErrDiskFull.Error() && !r.forBuilds
 }
 
 // answer sends the answers that may leave.

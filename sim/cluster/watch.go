@@ -271,7 +271,7 @@ func (k *watch) goesLong(n *Node) {
 
 // refused takes in that a process has refused a request.
 func (k *watch) refused(r *Request, why error) {
-	k.hitIf(errors.Is(why, replica.ErrOldVersion), MarkUsersTooEarly)
+	k.hitIf(errors.Is(why, replica.ErrOldVersion), MarkTooEarly)
 	if errors.Is(why, replica.ErrBusy) {
 		long := k.w.Now-r.Taken > int64(k.w.Opts.Lease)/2
 		k.hitIf(long, MarkBusyMemory)

@@ -165,7 +165,7 @@ func (d *draw) move(from string) command.Update {
 }
 
 // callUnknown calls what no node has, or what fails in a way that ends the connection, behind
-// a write that may not be seen. Alone, the call of the first would not enter the log.
+// a write that may not be seen. The first does not enter the log.
 func (d *draw) callUnknown() Operation {
 	call := command.UserFunction{Name: "nobody registered it", Arg: command.None}
 	write := command.Set{Key: d.key(), Value: d.value()}

@@ -13,7 +13,7 @@ import (
 
 // lastBefore is the last commit of the version before core.Version. Whoever raises that
 // puts here the commit before.
-const lastBefore = "eac3078"
+const lastBefore = "899b0121"
 
 // otherBuilds makes the last build of the version before, from git, and one of the next
 // version, which really uses what it adds: next has the changes, as cmd/mutation writes them.

@@ -26,7 +26,7 @@
 // acked counts acknowledged updates; new_master is the time from the SIGKILL of a
 // master to the first acknowledged update that was sent after it.
 //
-// Three more verbs have the same clients and judges. "heal" takes files from one node after the
+// Four more verbs have the same clients and judges. "heal" takes files from one node after the
 // other (heal.go), and shows where that must give no vote (unhealed.go); vote is the time from
 // the start of the node until it is healthy:
 //
@@ -36,6 +36,11 @@
 // time in it without an acknowledged update, and an outcome may be unknown only at a killed node:
 //
 //	changes=11 refused=0 lost=0 gap_median_ms=T gap_max_ms=T stale=0 unknown=0 acked=N aims=met
+//
+// "functions" builds the code of docs/functions.md with and without one function (functionpage.go), and rolls that
+// function in while clients call it (functions.go, functioncallers.go). Then a node goes back, and must end:
+//
+//	functions calls_refused=N calls_executed=N lost=0 stale=0 digests=equal acked=N porcupine=ok
 //
 // "tls" has three parts (tls.go). The matrix is package tlsmatrix. In roll, certificates are renewed and the
 // CA is replaced, one machine at a time (tlsroll.go); failed counts operations without an answer, and new

@@ -135,17 +135,25 @@ func (t *torture) noWayBack(ctx context.Context, name string, from, to build) er
 	if err := t.cluster.Stop(name); err != nil {
 		return err
 	}
-	t.cluster.Use(name, from.binary)
+	if err := t.mustEnd(ctx, name, from); err != nil {
+		return fmt.Errorf("a build of version %d, though the cluster speaks %d: %w", from.version, to.version, err)
+	}
+	t.print("a build of version %d is refused: %s", from.version, lastLine(t.cluster, name))
+	return t.replace(ctx, name, to)
+}
+
+// mustEnd starts a node with a build that can't go on from its directory, and waits until it has ended.
+func (t *torture) mustEnd(ctx context.Context, name string, with build) error {
+	t.cluster.Use(name, with.binary)
 	if err := t.cluster.Start(name); err != nil {
 		return err
 	}
 	for t.cluster.Ended()[name] == nil {
 		if sleep(ctx, 20*time.Millisecond) != nil {
-			return fmt.Errorf("%s runs with a build of version %d, though the cluster speaks %d", name, from.version, to.version)
+			return fmt.Errorf("%s runs on, and should end", name)
 		}
 	}
-	t.print("a build of version %d is refused: %s", from.version, lastLine(t.cluster, name))
-	return t.replace(ctx, name, to)
+	return nil
 }
 
 // lastLine is the last of what a node wrote to its output.

@@ -47,6 +47,7 @@ func TestExitCodes(t *testing.T) {
 		{startError(cfg, n, fmt.Errorf("x: %w", tlog.ErrForeign)), 50},
 		{startError(cfg, n, fmt.Errorf("x: %w", tlog.ErrNewer)), 51},
 		{startError(cfg, n, fmt.Errorf("x: %w", &core.NewerError{})), 51},
+		{endError("n", fmt.Errorf("x: %w", &core.MissingFunctionError{})), 51},
 		{startError(cfg, n, fmt.Errorf("x: %w", replica.ErrConfiguration)), 66},
 		{startError(cfg, n, fmt.Errorf("x: %w", syscall.EADDRINUSE)), 66},
 		{startError(cfg, n, errors.New("anything")), 1},

@@ -39,7 +39,7 @@ The user is that of the certificate that the file names, or ` + "`--tls-cert`" +
 | 45 | server: the store is damaged |
 | 49 | server: the log is damaged |
 | 50 | server: a file of the log is missing, or log or store are another node's |
-| 51 | server: the cluster, or this node's files, are of a newer version than this build |
+| 51 | server: the cluster, or this node's files, are of a newer version than this build; or the log calls a user function that it lacks |
 | 66 | server: the configuration makes no sense, a port is taken, or the node runs already |
 | 130 | interrupted by a signal |
 

@@ -32,7 +32,7 @@ const (
 	refuseHeadDir    = 47 // directory of a witness's tree missing or not writable
 	refuseDamaged    = 49 // the log is damaged
 	refuseMissing    = 50 // a file of the log is missing, or the log isn't this node's
-	refuseNewer      = 51 // the cluster or the files are of a newer version
+	refuseNewer      = 51 // the cluster or the files are of a newer version, or the log calls a function that this build lacks
 	refuseConfigured = 66 // configuration, lock, ports
 )
 
@@ -202,6 +202,16 @@ func startError(cfg *ini.Config, n *ini.Node, err error) error {
 	var file *os.PathError
 	if errors.As(err, &file) && !errors.Is(err, disk.ErrIO) {
 		return &refusal{fileCode(n, file.Path), withFileAdvice(err)}
+	}
+	return err
+}
+
+// endError is why a node has ended by itself. One that lacks a user function would end again at each
+// start, so it gets a code after which systemd doesn't restart it.
+func endError(node string, err error) error {
+	err = fmt.Errorf("node %s going down: %w", node, err)
+	if errors.As(err, new(*core.MissingFunctionError)) {
+		return &refusal{refuseNewer, err}
 	}
 	return err
 }

@@ -194,7 +194,7 @@ func (a *app) serve(server *realnet.Server, log *nodeLog, o *nodeOptions, signal
 			stopping()
 			err := server.Err()
 			log.fatal("node ends by itself", "reason", err)
-			return fmt.Errorf("node %s going down: %w", o.name, err)
+			return endError(o.name, err)
 		case s := <-signals:
 			if !isStopSignal(s) {
 				go handleSignal(s, log, o) // a file may hang

@@ -15,18 +15,27 @@ func (a *app) versionVerb() *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
 		Short:   "print which build this is",
-		Long:    "Print which build this is: version, commit, time, machine, compiler and modules.",
+		Long:    "Print this build's version, commit, time, machine, compiler, modules and user functions.",
 		Example: "  arakoon version",
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if a.isJSON() {
 				commit, built := revision()
-				return a.json(object{"version": docs.Version(), "commit": commit, "built": built, "machine": runtime.GOOS + "/" + runtime.GOARCH, "go": runtime.Version()})
+				return a.json(object{"version": docs.Version(), "commit": commit, "built": built, "machine": runtime.GOOS + "/" + runtime.GOARCH, "go": runtime.Version(),
+					"functions": append([]string{}, a.functions.Names()...)})
 			}
-			_, err := fmt.Fprintf(a.stdout, "version: %s\n%s", docs.Version(), versionText())
+			_, err := fmt.Fprintf(a.stdout, "version: %s\n%s%s", docs.Version(), versionText(), functionsText(a.functions.Names()))
 			return err
 		},
 	}
+}
+
+// functionsText lists the user functions of a build; it is empty if there are none.
+func functionsText(names []string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	return "user functions:\n  " + strings.Join(names, "\n  ") + "\n"
 }
 
 // revision says of which commit this build is, and when that was made.

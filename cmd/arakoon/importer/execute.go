@@ -68,7 +68,7 @@ func (t *transaction) step(s *ocaml.Step, inSequence bool) error {
 	case ocaml.TagAssertRange:
 		return failUnless(t.hasExactly(key, s.Keys()))
 	case ocaml.TagUserFunction:
-		return t.call(key, s.Value, inSequence)
+		return t.callFunction(key, s.Value, inSequence)
 	case ocaml.TagAdminSet, ocaml.TagSetInterval, ocaml.TagSetRouting, ocaml.TagSetRoutingDelta:
 		t.nursery = true // an interval limits what a master accepts, never what is executed
 	case ocaml.TagSequence, ocaml.TagSyncedSequence, ocaml.TagMasterSet, ocaml.TagNop:
@@ -99,9 +99,9 @@ func (t *transaction) hasExactly(prefix string, keys []string) bool {
 // ErrUnknownFunction is given for a log that calls a user function which isn't linked.
 var ErrUnknownFunction = errors.New("this binary doesn't have it")
 
-// call runs a user function. Within a sequence only a failed assertion is survived by the OCaml
+// callFunction runs a user function. Within a sequence only a failed assertion is survived by the OCaml
 // Arakoon, so any other failure there has no outcome to be imported.
-func (t *transaction) call(name string, arg command.Option, inSequence bool) error {
+func (t *transaction) callFunction(name string, arg command.Option, inSequence bool) error {
 	function := t.functions[name]
 	if function == nil {
 		return fmt.Errorf("calls the user function %q, and %w", name, ErrUnknownFunction)

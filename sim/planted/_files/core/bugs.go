@@ -111,7 +111,12 @@ var (
 	BugFirstStepDecides     = bug("first-step-decides", "seed 77", "linearizable", "a sequence is allowed if its first step is")
 	BugLowerEndDecides      = bug("lower-end-decides", "seed 207", "linearizable", "a range is allowed if its lowest key is")
 	BugLastAdminGoes        = bug("last-admin-goes", "seed 46", "linearizable", "the last admin can be removed, or lose its role")
-	BugUsersBeforeVersion   = bug("users-before-version", "seed 28", "same-state", "a change of users enters a log that an older build still executes")
+
+	// User functions.
+	BugCallsBeforeVersion     = bug("calls-before-version", "seed 34", "same-state", "a call enters a log that an older build still executes")
+	BugCallUnchecked          = bug("call-unchecked", "scenario function-rolled-in", "", "a call enters the log though a node in contact lacks its function")
+	BugUnheardIsAbsent        = bug("unheard-is-absent", "scenario function-new-master", "", "a new master takes a voter that has not answered yet for out of contact")
+	BugMissingFunctionSkipped = bug("missing-function-skipped", "scenario function-missed", "", "a node that lacks the function of a chosen call answers that it isn't found")
 
 	// The simulator.
 	BugMapRange = bug("map-range", "hunt smoke:1 --seeds 20 --again 1 --out=", "deterministic", "a turn takes its inputs in the order of a map")

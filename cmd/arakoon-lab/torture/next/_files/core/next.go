@@ -15,8 +15,8 @@ func (*Tally) Kind() MessageKind { return KindTally }
 // RecordTally keeps a Tally: 8 bytes.
 const RecordTally RecordKind = 60
 
-// KindBatch3 is a batch with its version behind the kind.
-const KindBatch3 byte = 60
+// KindBatchNext is a batch with its version behind the kind.
+const KindBatchNext byte = 60
 
 // onTally writes down what a master told, once every node can read that.
 func (n *Node) onTally(m *Tally) {
