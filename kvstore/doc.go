@@ -58,6 +58,11 @@
 // long as it is retained, the pages of its tree are not used again. Taking one
 // copies nothing, but makes the next updates copy the nodes that they touch.
 //
+// # Watchers
+//
+// Each write to the mutable memtable that has an effect is noted in the store's history (package history),
+// so a refused update leaves no note. A restart, a snapshot and a reset begin the history anew.
+//
 // # Users
 //
 // The users and their roles (package access) are part of the state. An update is checked when it

@@ -10,6 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/oracle"
 	"github.com/openvstorage/arakoon-go/sim/rules"
 	"github.com/openvstorage/arakoon-go/sim/trace"
+	"github.com/openvstorage/arakoon-go/sim/watchers"
 )
 
 // checks judge a world: each method hears of one kind of thing that happens, and lets all checks
@@ -17,6 +18,7 @@ import (
 type checks struct {
 	w *cluster.World
 	*cluster.Truth
+	watchers *watchers.Crowd
 }
 
 // Started implements cluster.Observer.
@@ -248,4 +250,8 @@ func (c *checks) AfterEvent() {
 		}
 	}
 	c.w.Watch.Holds(c.Leases.Holder)
+	c.watchers.Act()
 }
+
+// Ended reports what the watchers have found.
+func (c *checks) Ended() { c.w.Report(c.watchers.Found) }

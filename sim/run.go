@@ -5,19 +5,23 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/cluster"
 	"github.com/openvstorage/arakoon-go/sim/config"
 	"github.com/openvstorage/arakoon-go/sim/fault"
+	"github.com/openvstorage/arakoon-go/sim/watchers"
 )
 
 // New makes a world at true time 0, with every node about to start for the first
 // time and the faults of its options to come.
 func New(seed uint64, opts config.Options, d choice.Decider) *cluster.World {
 	w := NewWorld(seed, opts, d)
+	w.Checks.(*checks).watchers.Draw()
 	w.Begin()
 	return w
 }
 
 // NewWorld makes one in which nothing has begun.
 func NewWorld(seed uint64, opts config.Options, d choice.Decider) *cluster.World {
-	return cluster.New(seed, opts, d, &fault.Table, func(w *cluster.World) cluster.Observer { return &checks{w: w, Truth: &w.Truth} })
+	return cluster.New(seed, opts, d, &fault.Table, func(w *cluster.World) cluster.Observer {
+		return &checks{w: w, Truth: &w.Truth, watchers: watchers.New(w)}
+	})
 }
 
 // Run runs a seed with its own options.

@@ -10,6 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/cluster"
 	"github.com/openvstorage/arakoon-go/sim/config"
 	"github.com/openvstorage/arakoon-go/sim/simnet"
+	"github.com/openvstorage/arakoon-go/sim/watchers"
 	"github.com/openvstorage/arakoon-go/sim/workload"
 )
 
@@ -44,6 +45,9 @@ func StageOptions(nodes int) config.Options {
 	o.Nodes, o.Clients, o.Leases = nodes, 0, 1000
 	return o
 }
+
+// Watchers returns the clients that follow a prefix; a stage has none at first.
+func (s *Stage) Watchers() *watchers.Crowd { return s.Checks.(*checks).watchers }
 
 // Wrong notes the first trouble.
 func (s *Stage) Wrong(format string, args ...any) {

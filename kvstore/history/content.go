@@ -8,8 +8,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
-// Source is a node as a Watcher sees it.
-type Source interface {
+// Store is a node's store as a Watcher sees it.
+type Store interface {
 	// History returns the store's newest history.
 	History() *History
 	// View returns the newest published view, which the Watcher releases.
@@ -42,13 +42,13 @@ const (
 // nextWithContent is Next for a client that lacks content. Each piece is read from the newest view: one
 // view for all of them would let a slow client pin the store's pages. So what the client has is first
 // brought up to that view.
-func (w *Watcher) nextWithContent(src Source, maxBytes int) (message []byte, more bool, err error) {
-	view, err := src.View()
+func (w *Watcher) nextWithContent(store Store, maxBytes int) (message []byte, more bool, err error) {
+	view, err := store.View()
 	if err != nil {
 		return nil, false, err
 	}
 	defer view.Release()
-	h, at := src.History(), view.Applied() // taken after the view, the history reaches it
+	h, at := store.History(), view.Applied() // taken after the view, the history reaches it
 	if w.lost(h, at) {
 		w.content, w.next = content{phase: contentDue}, position{}
 	}
@@ -60,7 +60,7 @@ func (w *Watcher) nextWithContent(src Source, maxBytes int) (message []byte, mor
 			return message, true, nil
 		}
 	}
-	message, err = w.appendPiece(message, view, src.Reserve, maxBytes)
+	message, err = w.appendPiece(message, view, store.Reserve, maxBytes)
 	return message, true, err
 }
 

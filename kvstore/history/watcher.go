@@ -45,16 +45,16 @@ func (w *Watcher) Told() core.Instance { return w.told }
 // Next returns the next message, which may be empty, and whether to call it again without waiting for the
 // Index. Changes take about maxBytes of it, and so does content, but for an entry that is larger.
 //
-// p is the watcher's newest Progress. Next gets what else it needs from src, and keeps nothing of it.
-func (w *Watcher) Next(src Source, p Progress, maxBytes int) (message []byte, more bool, err error) {
+// p is the watcher's newest Progress. Next gets what else it needs from store, and keeps nothing of it.
+func (w *Watcher) Next(store Store, p Progress, maxBytes int) (message []byte, more bool, err error) {
 	if p.QuietAfter <= w.told {
 		w.told = max(w.told, p.QuietThrough)
 	}
-	if h := src.History(); w.content.phase == contentSent && !w.lost(h, p.Through) {
+	if h := store.History(); w.content.phase == contentSent && !w.lost(h, p.Through) {
 		message = w.appendChanges(nil, h, p.Through, maxBytes)
 		return message, w.told < min(p.Through, h.Through), nil
 	}
-	return w.nextWithContent(src, maxBytes)
+	return w.nextWithContent(store, maxBytes)
 }
 
 // lost reports whether h lacks changes that the watcher needs to get to through.

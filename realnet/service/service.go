@@ -95,8 +95,7 @@ func (v *Service) Start() {
 	v.started = time.Now()
 	v.sessions = map[*session]struct{}{}
 	v.requestBudget, v.answerBudget, v.backlogBudget = newBudget(v.cfg.Limits.Scale(largeRequests)), newBudget(v.cfg.Limits.Scale(largeAnswers)), newBudget(v.cfg.Limits.Scale(waitingAnswers))
-	v.watchBudget = newBudget(largeMessages)
-	v.watchBudget.spared = smallMessage
+	v.watchBudget = newWatchBudget()
 	v.long = newLongReads()
 	v.warnings = guard.NewWarnings(v.cfg.Log)
 	v.slots = guard.NewAdmission("client", v.cfg.Limits.Connections, v.cfg.Log)

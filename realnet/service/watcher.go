@@ -22,7 +22,13 @@ const (
 	largeMessages = 32 << 20 // bytes, of all watchers together
 )
 
-// watcher drives a history.Watcher, and is its history.Source.
+func newWatchBudget() *budget {
+	b := newBudget(largeMessages)
+	b.spared = smallMessage
+	return b
+}
+
+// watcher drives a history.Watcher, and is its history.Store.
 type watcher struct {
 	session      *session
 	prefix       string
@@ -154,10 +160,10 @@ func (w *watcher) readError(err error) error {
 	}
 }
 
-// History implements history.Source.
+// History implements history.Store.
 func (w *watcher) History() *history.History { return w.session.service.backend.History() }
 
-// View implements history.Source.
+// View implements history.Store.
 func (w *watcher) View() (history.View, error) {
 	switch view, _, refusal := w.session.localView(); {
 	case view != nil:
@@ -169,7 +175,7 @@ func (w *watcher) View() (history.View, error) {
 	}
 }
 
-// Reserve implements history.Source. A watcher that may have to wait for a large entry's memory holds none
+// Reserve implements history.Store. A watcher that may have to wait for a large entry's memory holds none
 // meanwhile, or many that begin at once would wait for each other.
 func (w *watcher) Reserve(bytes int) bool {
 	if bytes > largeMessage {

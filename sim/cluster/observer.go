@@ -27,6 +27,7 @@ type Observer interface {
 	Traced(n *Node, e *core.Event)                                  // a node took an action of the spec
 	Overdue()                                                       // time has passed: who waits, and what has grown?
 	AfterEvent()                                                    // look at all nodes at this instant
+	Ended()                                                         // the run is over, and its history judged
 }
 
 // script is what a scenario changes about a world: hooks that are nil in all

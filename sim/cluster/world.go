@@ -109,6 +109,7 @@ func (w *World) Run() Result {
 		}
 		w.Report(w.Truth.submissions.Judge(w.Truth.Ghost.Order()))
 		w.Report(w.Truth.orders.Judge(w.Truth.Ghost.Order()))
+		w.Checks.Ended()
 	}
 	return w.result()
 }

@@ -20,6 +20,7 @@ var cases = map[string][]Case{ // each on its own: order can't matter
 	"exact-recovery":       recoveryCases,
 	"one-configuration":    memberCases,
 	"spec-step":            stepCases,
+	"told-once":            watchCases,
 	"clean-handover":       handOverCases,
 }
 

@@ -22,7 +22,7 @@ type Scenario struct {
 
 // Scenarios lists them all.
 func Scenarios() []Scenario {
-	return slices.Concat(protocolScenarios(), strangerScenarios(), roleScenarios(), siteScenarios(), storeScenarios(), diskScenarios(), memberScenarios(), functionScenarios())
+	return slices.Concat(protocolScenarios(), strangerScenarios(), roleScenarios(), siteScenarios(), storeScenarios(), diskScenarios(), memberScenarios(), functionScenarios(), watchScenarios())
 }
 
 // protocolScenarios are about elections, leases, catch-up and first boot.

@@ -1,0 +1,46 @@
+package scenario
+
+import (
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/sim"
+)
+
+// watchScenarios are about clients that follow a prefix.
+func watchScenarios() []Scenario {
+	return []Scenario{
+		{Name: "watcher-moves", About: "a watcher leaves a node that is cut off, and then one that dies, and misses nothing", Bug: "watch-without-master", play: playWatcherMoves},
+	}
+}
+
+func playWatcherMoves(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	s.Wait(5)
+	follower, crowd := s.Others(m)[0], s.Watchers()
+	watcher := crowd.Add("w")
+	watcher.Prefer = follower
+	s.Until("the watcher has the content", 10, func() bool { return watcher.Resets > 0 && watcher.Node() == follower })
+	wr := s.Writer(1, 0)
+	s.Wait(3)
+	cut := s.CutOff(follower)
+	watcher.Prefer = m
+	s.Until("the watcher is at the master", 20, func() bool { return watcher.Node() == m })
+	s.EndCut(cut)
+	s.Wait(5)
+	s.Crash(m)
+	s.Master(50)
+	s.Wait(3)
+	wr.Stopped = true
+	s.Until("the watcher has all updates", 30, func() bool {
+		n := s.Serving()
+		return n != nil && watcher.Place.Instance == uint64(s.Status(n).Last)
+	})
+	s.Report(crowd.Found)
+	if watcher.Resets != 1 || watcher.Changes < len(wr.Acked) {
+		s.Wrong("the watcher got the content %d times, and %d changes for %d updates", watcher.Resets, watcher.Changes, len(wr.Acked))
+	}
+	return fmt.Sprintf("changes=%d nodes=%d", watcher.Changes, watcher.Moves)
+}
