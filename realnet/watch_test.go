@@ -2,8 +2,10 @@ package realnet
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"iter"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -54,6 +56,7 @@ func (f *follower) next() string {
 
 func shortLease(_ int, c *Config) { c.LeasePeriod = testLease / 3 }
 
+// Limit: prefix of a watch
 func TestWatch_TellsContentThenEffects(t *testing.T) {
 	tr, ctx := newTrio(t, 1, shortLease), patient(t)
 	c := tr.client
@@ -135,6 +138,7 @@ func TestWatch_OneThatDoesNotReadIsEndedAndHoldsUpNobody(t *testing.T) {
 	}
 }
 
+// Limit: watchers
 func TestWatch_HasSlotsOfItsOwn(t *testing.T) {
 	tr := newTrio(t, 1, func(i int, c *Config) {
 		shortLease(i, c)
@@ -153,4 +157,47 @@ func TestWatch_HasSlotsOfItsOwn(t *testing.T) {
 	require.ErrorContains(t, ask(), "has 3 watchers, and takes no more")
 	require.NoError(t, tr.client.Set(patient(t), "key", nil))
 	require.Equal(t, 3, s.service.WatchStats().Watchers)
+}
+
+// Limit: watchers on the admin port
+func TestWatch_AsJSONLinesOnTheAdminPort(t *testing.T) {
+	tr, ctx := newTrio(t, 1, withAdmin(t)), patient(t)
+	long := strings.Repeat("€\n", 30_000)
+	require.NoError(t, tr.client.Set(ctx, "p/\xff", []byte(long)))
+	get := func(query string) *http.Response {
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%v/watch?%s", tr.servers[0].AdminAddr(), query), nil)
+		require.NoError(t, err)
+		resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req)
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = resp.Body.Close() })
+		return resp
+	}
+	var line struct {
+		Place   client.Place
+		Changes []map[string]string
+	}
+	next := func(lines *json.Decoder) []map[string]string {
+		for line.Changes = nil; len(line.Changes) == 0; {
+			require.NoError(t, lines.Decode(&line))
+		}
+		return line.Changes
+	}
+	lines := json.NewDecoder(get("prefix=p/").Body)
+	require.Equal(t, []map[string]string{{"kind": "set", "key_base64": "cC//", "value": long}}, next(lines))
+	require.NoError(t, lines.Decode(&line)) // the end of the content
+	from := line.Place
+	_, err := tr.client.DeletePrefix(ctx, "p")
+	require.NoError(t, err)
+	gone := []map[string]string{{"kind": "delete-prefix", "key": "p/"}}
+	require.Equal(t, gone, next(lines))
+	require.Equal(t, gone, next(json.NewDecoder(get("prefix=p/&from="+from.String()).Body)))
+
+	require.Equal(t, http.StatusBadRequest, get("prefx=p/").StatusCode)
+	require.Equal(t, http.StatusBadRequest, get("prefix=p/&from=7").StatusCode)
+	for range 30 {
+		require.Equal(t, http.StatusOK, get("prefix=q/").StatusCode)
+	}
+	require.Equal(t, http.StatusServiceUnavailable, get("prefix=q/").StatusCode)
+	_, metrics := nettest.HTTPGet(t, tr.servers[0].AdminAddr(), "/metrics")
+	require.Contains(t, metrics, "\narakoon_watchers 32\n")
 }

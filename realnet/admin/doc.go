@@ -2,7 +2,7 @@
 // the types of its answers, and the log lines about changes of status.
 //
 //	Backend: Status, Vitals --+
-//	peer.Transport -----------+--> Server --> GET /, /keys, /statusz, /livez, /readyz, /metrics
+//	peer.Transport -----------+--> Server --> GET /, /keys, /watch, /statusz, /livez, /readyz, /metrics
 //	service.Service ----------+
 //	Controller <------------------ Server <-- POST /handover, /locality, /members
 //
@@ -19,6 +19,7 @@
 //	backend, server, listener   the node, the routes, the connections
 //	access                      which callers may see pages, read keys and give orders
 //	orders                      the POST requests
+//	watch                       a prefix followed as JSON lines
 //	statuspage, status          the JSON types; how they are filled
 //	members, votes              the members, and how many more failures the cluster tolerates
 //	health, metrics             /livez and /readyz; /metrics

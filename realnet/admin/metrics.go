@@ -113,6 +113,12 @@ var (
 	mAlarm      = gauge("alarms", "1 while something needs attention.", "name")
 	mProgress   = gauge("job_progress_ratio", "How far background work is, 0 to 1.", "kind")
 	mSessions   = gauge("client_connections", "Open connections of clients.")
+	mWatchers   = gauge("watchers", "Clients that follow a prefix at this node.")
+	mWatchLimit = gauge("watchers_max", "How many there may be at a time on the client port.")
+	mWatchLag   = gauge("watcher_behind_instances", "Instances that the slowest watcher has not been sent.")
+	mWatchWait  = gauge("watcher_behind_seconds", "How long it has had something to take.")
+	mWatchKept  = gauge("watch_history_instances", "Instances whose changes are kept, for watchers that come back.")
+	mWatchStall = counter("watchers_stalled", "Watchers that were ended because they didn't read.")
 	mOpen       = gauge("port_connections", "Open connections to a port.", "port")
 	mSlots      = gauge("port_connections_max", "How many there may be at a time.", "port")
 	mDisplaced  = counter("port_connections_displaced", "Connections that were ended because others needed their places.", "port")
@@ -143,6 +149,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	m.files(c, &st, &vitals)
 	m.jobs(c, &vitals)
 	m.clients(c)
+	m.watchers(c)
 	m.peers(c, &st)
 	m.protection(c, &st)
 }
@@ -189,6 +196,17 @@ func (m *metrics) replica(c scrape, st *replica.Status) {
 	for kind, i := range map[string]core.Instance{"accepted": st.Last, "committed": st.Commit, "applied": st.Applied} { // any order
 		c.value(mIndex, float64(i), kind)
 	}
+}
+
+// watchers reports the clients that follow a prefix.
+func (m *metrics) watchers(c scrape) {
+	st := m.s.clients.WatchStats()
+	c.value(mWatchers, float64(st.Watchers))
+	c.value(mWatchLimit, float64(st.Limit))
+	c.value(mWatchLag, float64(st.BehindInstances))
+	c.value(mWatchWait, st.BehindSeconds)
+	c.value(mWatchKept, float64(st.KeptInstances))
+	c.value(mWatchStall, float64(st.Stalled))
 }
 
 // files reports log, store and disk.

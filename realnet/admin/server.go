@@ -61,6 +61,7 @@ type Server struct {
 	history   curve.History
 	indexPage pageCache
 	listing   chan struct{} // capacity 1: full while keys are read for a page
+	watchers  atomic.Int32  // requests for /watch that are under way
 	underWay  atomic.Pointer[underWay]
 	profiling sync.Mutex // locked while a profile is taken
 }
@@ -101,6 +102,7 @@ func (s *Server) routes() *http.ServeMux {
 	mux.HandleFunc("GET /readyz", s.readyz)
 	mux.HandleFunc("GET /{$}", s.page(s.index))
 	mux.HandleFunc("GET /keys", s.page(s.keys))
+	mux.HandleFunc("GET /watch", s.page(s.watch))
 	mux.HandleFunc("GET /metrics", s.page(promhttp.HandlerFor(newMetrics(s).registry, promhttp.HandlerOpts{}).ServeHTTP))
 	mux.HandleFunc("GET /statusz", s.page(s.statusz))
 	mux.HandleFunc("POST /handover", s.privileged("hand over", s.requireCluster(s.handOver)))

@@ -6,6 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
 // APIVersion stands in every answer of the admin port; it changes when a field
@@ -80,7 +81,7 @@ type StatusPage struct {
 	ContentDigest string `json:"content_digest"`
 	Chain         string `json:"chain"`
 
-	Connections map[string]guard.PortStats `json:"connections"` // by port: client, messaging, admin
+	ClientsPage
 
 	Counters map[string]uint64 `json:"counters"` // since the start
 	Refused  map[string]uint64 `json:"refused"`  // foreign input by reason
@@ -179,4 +180,10 @@ var jobWords = map[string]string{
 	replica.JobUpkeep.String():     "upkeep of the log has been under way",
 	replica.JobExport.String():     "a read of the store for a snapshot has been under way",
 	replica.JobImport.String():     "a snapshot has been taken in",
+}
+
+// ClientsPage is the part of a StatusPage about those that are connected to the node.
+type ClientsPage struct {
+	Connections map[string]guard.PortStats `json:"connections"` // by port: client, messaging, admin
+	Watch       service.WatchStats         `json:"watch"`
 }

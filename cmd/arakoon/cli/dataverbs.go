@@ -15,7 +15,7 @@ import (
 func (a *app) dataVerbs() []*cobra.Command {
 	return []*cobra.Command{
 		a.getVerb(), a.setVerb(), a.deleteVerb(), a.deletePrefixVerb(), a.testAndSetVerb(),
-		a.rangeVerb(), a.prefixVerb(), a.sequenceVerb(), a.loadVerb(),
+		a.rangeVerb(), a.prefixVerb(), a.watchVerb(), a.sequenceVerb(), a.loadVerb(),
 	}
 }
 

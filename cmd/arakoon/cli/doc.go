@@ -23,7 +23,7 @@
 //	all verbs        main.go, root.go, app.go, connect.go, exit.go, input.go, output.go, version.go
 //	the file         configverbs.go
 //	running a node   server.go, single.go, refuse.go, fileadvice.go, logging.go, spool.go, crash.go
-//	keys and values  dataverbs.go, listverbs.go, sequenceverb.go
+//	keys and values  dataverbs.go, listverbs.go, watchverb.go, sequenceverb.go
 //	dumps            dump.go, loadverb.go, importverb.go, target.go
 //	the cluster      clusterverbs.go, order.go, masterverbs.go, localityverbs.go, memberverbs.go
 //	TLS and roles    tlsverbs.go, tlsshow.go, userverbs.go

@@ -164,6 +164,7 @@ func notes(p *admin.StatusPage) string {
 	for _, dc := range p.Waived {
 		add(true, dc+" is waived")
 	}
+	add(p.Watch.Watchers > 0, fmt.Sprintf("watchers: %d, the slowest %d instances and %.1f s behind", p.Watch.Watchers, p.Watch.BehindInstances, p.Watch.BehindSeconds))
 	add(p.ReadOnly, "read-only")
 	add(p.Witness, "witness")
 	return strings.Join(slices.Concat(list, p.PeerTrouble, p.Differences), "; ")

@@ -18,7 +18,7 @@ var prompt = regexp.MustCompile(`^(m\d+)\$ (.*)`)
 // transcript reads the code blocks below a heading of the pages for operators.
 func transcript(t *testing.T, heading string) (all []typed) {
 	var pages []byte
-	for _, name := range []string{"operations.md", "security.md", "install.md"} {
+	for _, name := range []string{"operations.md", "security.md", "install.md", "watch.md"} {
 		page, err := os.ReadFile("../../../docs/" + name)
 		require.NoError(t, err)
 		pages = append(pages, page...)
@@ -40,7 +40,7 @@ func transcript(t *testing.T, heading string) (all []typed) {
 
 // steady leaves out of an output what differs from run to run: instances, disks, dates, progress, blanks.
 func steady(output string) string {
-	output = regexp.MustCompile(`(?m)instance \d+|until [-\d]{10}|\b[0-9a-f]{8}\b|^waiting: .*\n| +$`).ReplaceAllString(output, "")
+	output = regexp.MustCompile(`(?m)instance \d+|^\d+  |until [-\d]{10}|\b[0-9a-f]{8}\b|^waiting: .*\n| +$`).ReplaceAllString(output, "")
 	return regexp.MustCompile(` +`).ReplaceAllString(output, " ")
 }
 
@@ -67,7 +67,8 @@ func (m *machines) replay(heading string) {
 // expect runs a command. One that only looks may be repeated: people type more slowly.
 func (m *machines) expect(c typed) {
 	got := m.ok(c.machine, c.line)
-	for end := time.Now().Add(commandTimeout); c.line == "arakoon member ls" && steady(got) != steady(c.output) && time.Now().Before(end); {
+	looks := c.line == "arakoon member ls" || c.line == "cat seen"
+	for end := time.Now().Add(commandTimeout); looks && steady(got) != steady(c.output) && time.Now().Before(end); {
 		got = m.ok(c.machine, "sleep 1; "+c.line)
 	}
 	require.Equal(m.t, steady(c.output), steady(got), "%s$ %s", c.machine, c.line)

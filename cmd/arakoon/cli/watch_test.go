@@ -1,0 +1,30 @@
+package cli
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestWatch_TheProgramAndTheCommandOfItsPage(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	m.boot(fileOf("", 0), 0)
+	m.give(fileOf("", 0), 1, 2)
+
+	page, err := os.ReadFile("../../../docs/watch.md")
+	require.NoError(t, err)
+	_, program, _ := strings.Cut(string(page), "```go\n")
+	program, _, _ = strings.Cut(program, "```")
+	source := filepath.Join(m.dir, "follow.go")
+	require.NoError(t, os.WriteFile(source, []byte(m.here.Replace(program)), 0o644))
+	out, err := exec.Command("go", "build", "-o", filepath.Join(m.dir, "m11", "follow"), source).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+
+	m.ok("m10", "touch ../m11/seen ../m12/seen")
+	m.replay("The program, and the same as one command")
+}
