@@ -18,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/kvstore/history"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/meter"
@@ -53,8 +54,9 @@ func adminOf(t *testing.T, handshakeMS int) *Server {
 	cfg.Audit = guard.NewAudit(cfg.Log)
 	peers := peer.NewTransport(&peer.Config{Name: cfg.Name, Nodes: cfg.Nodes, Log: cfg.Log}, core.Incarnation{},
 		[]net.Listener{nettest.Listen(t, "127.0.0.1:0")}, nil, nil)
-	clients := service.New(service.Config{Log: cfg.Log}, nil, nil)
+	clients := service.New(service.Config{Log: cfg.Log}, unchanged{}, nil)
 	clients.Start()
+	t.Cleanup(clients.Close)
 	s := New(cfg, follower{}, peers, clients)
 	s.Start(nettest.Listen(t, "127.0.0.1:0"))
 	t.Cleanup(func() {
@@ -144,3 +146,9 @@ func TestAdmin_RefusesRequestsForAnotherNode(t *testing.T) {
 		require.Equal(t, want, w.Code, name)
 	}
 }
+
+// unchanged is as much of a node as the figures of its client port need.
+type unchanged struct{ service.Backend }
+
+func (unchanged) History() *history.History { return &history.History{} }
+func (unchanged) Clock() core.Time          { return 0 }

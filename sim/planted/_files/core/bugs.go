@@ -118,6 +118,13 @@ var (
 	BugUnheardIsAbsent        = bug("unheard-is-absent", "scenario function-new-master", "", "a new master takes a voter that has not answered yet for out of contact")
 	BugMissingFunctionSkipped = bug("missing-function-skipped", "scenario function-missed", "", "a node that lacks the function of a chosen call answers that it isn't found")
 
+	// Watches.
+	BugSnapshotUntold     = bug("snapshot-untold", "seed 47", "told-once", "watchers are told nothing of the changes that a snapshot has brought")
+	BugToldTwice          = bug("told-twice", "seed 2", "told-once", "a watch goes on at another node with the instance that it was told last")
+	BugRefusedTold        = bug("refused-told", "seed 10", "told-once", "a test-and-set that doesn't hold is told to watchers")
+	BugFunctionsUntold    = bug("functions-untold", "seed 30", "told-once", "what a user function writes is not told to watchers")
+	BugWatchWithoutMaster = bug("watch-without-master", "scenario watcher-moves", "", "a node that hears no master keeps its watchers")
+
 	// The simulator.
 	BugMapRange = bug("map-range", "hunt smoke:1 --seeds 20 --again 1 --out=", "deterministic", "a turn takes its inputs in the order of a map")
 
