@@ -56,10 +56,10 @@ func adminOf(t *testing.T, handshakeMS int) *Server {
 		[]net.Listener{nettest.Listen(t, "127.0.0.1:0")}, nil, nil)
 	clients := service.New(service.Config{Log: cfg.Log}, unchanged{}, nil)
 	clients.Start()
-	t.Cleanup(clients.Close)
 	s := New(cfg, follower{}, peers, clients)
 	s.Start(nettest.Listen(t, "127.0.0.1:0"))
 	t.Cleanup(func() {
+		clients.Close()
 		s.Close()
 		peers.Close()
 		goleak.VerifyNone(t)
