@@ -91,6 +91,10 @@ coverage: ## how often each fault and each interesting situation occurs (SEEDS=1
 	@$(BUILD) -o bin/arakoon-sim ./cmd/arakoon-sim
 	@bin/arakoon-sim coverage --seeds $(or $(SEEDS),1000) --jobs $(or $(JOBS),2)
 
+.PHONY: simtest
+simtest: ## docs/simtest.md in a module outside the tree; each recipe with SEEDS (200) twice, and its wrong variant
+	@.ci/simtest
+
 .PHONY: scenarios
 scenarios: ## scripted situations in the simulator, one line each
 	@$(BUILD) -o bin/arakoon-sim ./cmd/arakoon-sim
@@ -329,7 +333,7 @@ nightly: ## what takes long, all of it, whatever fails: hunts, power, mutants, t
 status: ## runs targets and writes their last lines into docs/status.md (WHAT='demo "hunt FOR=10m"')
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
-NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
+NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds simtest test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
 	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade functions heal members tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites import client-module package fuzz
 
 .PHONY: ci

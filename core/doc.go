@@ -15,7 +15,8 @@
 // immutable. Effects are valid until the next Step. Foreign input that is wrong
 // is counted and ignored; own state that is wrong panics, on the way out of each
 // Step. Package core/replica carries Effects out, the same for the simulator and
-// for production (package realnet). These two are the hosts.
+// for production (package realnet). These two are the hosts; sim/simtest, a third, is
+// made of parts of both.
 //
 // # Words
 //

@@ -29,5 +29,5 @@
 // [Checker.Judge] lets the search try their order first.
 //
 // Reading order: model.go, update.go, query.go; with users: store.go, users.go,
-// allowed.go; then history.go, partition.go, linear.go; follow.go, along.go.
+// allowed.go; then history.go, partition.go, linear.go, contradiction.go; follow.go, along.go.
 package model

@@ -30,6 +30,7 @@
 //	page       the same as a web page
 //	scenario   situations told step by step
 //	spectrace  runs as steps of the TLA+ specs
+//	simtest    a host of its own: an application's tests against a simulated cluster
 //
 // Each imports only those above it. The simulated disk is core/disk/simdisk.
 //

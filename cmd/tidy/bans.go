@@ -54,7 +54,7 @@ var bannedFuncs = []struct {
 
 // pure reports whether the file belongs to one of the pureTrees.
 func (s *source) pure() bool {
-	return slices.ContainsFunc(pureTrees, func(d string) bool { return below(s.Dir(), d) })
+	return !below(s.Dir(), simtest) && slices.ContainsFunc(pureTrees, func(d string) bool { return below(s.Dir(), d) })
 }
 
 func checkBans(s *source) []finding {

@@ -17,6 +17,9 @@ type ownRule struct {
 	reason string
 }
 
+// simtest is the third host. It is the one place below sim that has goroutines and meets realnet.
+const simtest = "sim/simtest"
+
 // ownRules is the house.
 var ownRules = []ownRule{
 	{"core/le", nil, "a byte reader knows no format"},
@@ -52,6 +55,8 @@ var ownRules = []ownRule{
 	{"sim/timeline", []string{"core", "core/frame", "kvstore/command", "model", "sim/cluster", "sim/config", "sim/oracle", "sim/simnet", "sim/workload", "sim/trace"}, "it listens to a run, and changes nothing"},
 	{"sim/page", []string{"sim/timeline"}, "it draws what a timeline has collected"},
 	{"sim/scenario", []string{"core", "core/disk/simdisk", "core/replica", "core/tlog", "kvstore", "kvstore/command", "sim", "sim/choice", "sim/cluster", "sim/config", "sim/oracle", "sim/trace"}, "situations are told with what a test of the simulator has"},
+	{simtest, []string{"core", "core/disk", "core/replica", "kvstore", "kvstore/access", "kvstore/command", "kvstore/history", "model", "realnet/client", "realnet/guard", "realnet/service", "realnet/wire", "sim", "sim/choice", "sim/cluster", "sim/config", "sim/oracle", "sim/page", "sim/simnet", "sim/timeline"}, "host 3 puts the client and production's service for clients in front of a simulated cluster"},
+	{simtest + "/examples", []string{"realnet/client"}, "a recipe is what an application would write"},
 	{"realnet/address", nil, "clients read addresses, too"},
 	{"realnet/certs", nil, "clients read certificates, too"},
 	{"realnet/authority", []string{"realnet/certs"}, "a CA writes files that others read"},
@@ -134,7 +139,10 @@ func (s *source) checkOwnImport(p token.Pos, used string) []finding {
 	if below(used, "cmd") && !below(dir, "cmd") {
 		return s.at(p, "imports", "%s imports %s: nobody imports cmd", dir, used)
 	}
-	if below(dir, "sim") && below(used, "realnet") || below(dir, "realnet") && below(used, "sim") {
+	if below(used, simtest) && !below(dir, simtest) {
+		return s.at(p, "imports", "%s imports %s: only its examples do", dir, used)
+	}
+	if below(dir, "sim") && !below(dir, simtest) && below(used, "realnet") || below(dir, "realnet") && below(used, "sim") {
 		return s.at(p, "imports", "%s imports %s: sim and realnet never meet", dir, used)
 	}
 	if s.isTest() {

@@ -52,6 +52,8 @@ func TestEachRuleCanFail(t *testing.T) {
 		{"wire knows no store", "realnet/wire/a.go", own + `kvstore"`, "frames carry"},
 		{"client links no server", "realnet/client/a.go", own + `realnet"`, "links neither"},
 		{"client links no core", "realnet/client/a.go", own + `core"`, "links neither"},
+		{"only its examples import simtest", "sim/replay/a.go", own + `sim/simtest"`, "only its examples"},
+		{"simtest has no sockets", "sim/simtest/a.go", own + `realnet/peer"`, "may not import"},
 		{"nobody imports cmd", "realnet/a.go", own + `cmd/arakoon"`, "nobody imports cmd"},
 		{"folder without a rule", "util/a.go", own + `core"`, "has no rule"},
 		{"client is std only", "realnet/client/a.go", `import _ "golang.org/x/sys/unix"`, "not in the table"},

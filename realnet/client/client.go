@@ -115,7 +115,7 @@ func New(cfg Config) (*Client, error) {
 	if cfg.Rand == nil {
 		cfg.Rand = rand.NewPCG(rand.Uint64(), rand.Uint64())
 	}
-	c := &Client{cfg: cfg, random: rand.New(&lockedSource{source: cfg.Rand})}
+	c := &Client{cfg: cfg, random: rand.New(&lockedSource{numbers: cfg.Rand})}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	if cfg.Dial == nil {
 		c.cfg.Dial = address.NewResolver(c.ctx).Dial(net.Dialer{Control: setUserTimeout})

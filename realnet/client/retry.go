@@ -39,15 +39,15 @@ func (c *Client) backOff(ctx context.Context, n int) error {
 
 // lockedSource lets many goroutines draw from one source.
 type lockedSource struct {
-	mu     sync.Mutex
-	source rand.Source
+	mu      sync.Mutex
+	numbers rand.Source
 }
 
 // Uint64 implements rand.Source.
 func (s *lockedSource) Uint64() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.source.Uint64()
+	return s.numbers.Uint64()
 }
 
 // request is one call's request, encoded.

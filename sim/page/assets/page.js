@@ -26,7 +26,7 @@ function fillHeader() {
   $("means").textContent = D.failure ? D.failure.means || "A check has fired." : "No check has fired.";
   $("said").textContent = D.failure ? `${seconds(D.failure.at)} s: ${D.failure.text}` : "";
   for (const f of D.also) $("said").textContent += `\nlater ${f.check}, ${seconds(f.at)} s: ${f.text.split("\n")[0]}`;
-  $("facts").append(`commit ${D.commit} · `, element("code", D.replay));
+  $("facts").append(D.commit ? `commit ${D.commit} · ` : "", element("code", D.replay));
   if (D.options) {
     const options = element("details", D.options);
     options.prepend(element("summary", "options"));

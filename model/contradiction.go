@@ -1,0 +1,41 @@
+package model
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+)
+
+// Contradiction narrows a Violation down to two operations. later has the first answer that no order
+// explains. earlier had ended before later was called, and that is the obstacle: if the two overlapped,
+// there would be an order. earlier is nil if the answer fits nowhere in the past.
+func (r Report) Contradiction() (earlier *Op, later Op) {
+	ended := known(r.Failed)
+	slices.SortStableFunc(ended, func(a, b Op) int { return cmp.Compare(a.Return, b.Return) })
+	unknown := slices.DeleteFunc(slices.Clone(r.Failed), func(op Op) bool { return !op.Unknown })
+	// Both searches are monotonic: more answers, or a later call, only take orders away.
+	last := sort.Search(len(ended)-1, func(k int) bool { return r.violated(asOf(ended, unknown, k)) })
+	later = ended[last]
+	ops := asOf(ended, unknown, last)
+	k := sort.Search(last, func(k int) bool {
+		ops[last].Call = min(ended[k].Return, later.Call)
+		return r.violated(ops)
+	})
+	if k == 0 {
+		return nil, later
+	}
+	return &ended[k-1], later
+}
+
+// asOf returns the history as it was known when ended[last] returned, with that operation at index last.
+func asOf(ended, unknown []Op, last int) []Op {
+	ops := slices.Clone(ended[:last+1])
+	for _, op := range slices.Concat(ended[last+1:], unknown) {
+		if op.Unknown = true; op.Update != nil && op.Call <= ended[last].Return {
+			ops = append(ops, op)
+		}
+	}
+	return ops
+}
+
+func (r Report) violated(ops []Op) bool { return r.checker.Check(ops).Verdict == Violation }

@@ -1,0 +1,158 @@
+package simtest
+
+import (
+	"net"
+	"os"
+	"time"
+)
+
+// window is how many bytes may be written and not yet read before a writer blocks.
+const window = 1 << 20
+
+// conn is one end of a connection between a client and a node. It implements net.Conn. The Cluster's
+// mutex guards its fields.
+type conn struct {
+	*link
+	peer *conn
+
+	written  []byte    // at this instant; they leave together
+	flushing bool      // a flush is posted
+	underWay []segment // to the peer, oldest first
+	unread   int       // bytes that were written, and that the peer has not read
+	received []byte
+	readErr  error // comes behind received: io.EOF, or the reset
+	closed   bool
+
+	reader, writer waiter
+}
+
+// waiter is a goroutine that may block on a conn.
+type waiter struct {
+	deadline time.Time
+	changed  chan struct{} // capacity 1
+}
+
+// wait blocks until something has changed, or returns the error of a deadline. The caller holds the
+// mutex, which is free meanwhile.
+func (e *conn) wait(w *waiter) error {
+	var late <-chan time.Time
+	if !w.deadline.IsZero() {
+		if !w.deadline.After(time.Now()) {
+			return os.ErrDeadlineExceeded
+		}
+		timer := time.NewTimer(time.Until(w.deadline))
+		defer timer.Stop()
+		late = timer.C
+	}
+	e.c.mu.Unlock()
+	defer e.c.mu.Lock()
+	select {
+	case <-w.changed:
+	case <-late:
+	}
+	return nil
+}
+
+// Read implements net.Conn.
+func (e *conn) Read(p []byte) (int, error) {
+	e.c.mu.Lock()
+	defer e.c.mu.Unlock()
+	for len(e.received) == 0 && e.readErr == nil && !e.closed {
+		if err := e.wait(&e.reader); err != nil {
+			return 0, err
+		}
+	}
+	switch {
+	case e.closed:
+		return 0, net.ErrClosed
+	case len(e.received) == 0:
+		return 0, e.readErr
+	}
+	n := copy(p, e.received)
+	e.received = e.received[n:]
+	e.peer.freeWindow(n)
+	return n, nil
+}
+
+// freeWindow notes that the peer has read n bytes, or never will.
+func (e *conn) freeWindow(n int) {
+	if e.unread -= n; e.unread < window && e.unread+n >= window {
+		e.c.post(func() { e.c.wake(func() { signal(e.writer.changed) }) })
+	}
+}
+
+// Write implements net.Conn.
+func (e *conn) Write(p []byte) (int, error) {
+	e.c.mu.Lock()
+	defer e.c.mu.Unlock()
+	for e.unread >= window && !e.broken && !e.closed {
+		if err := e.wait(&e.writer); err != nil {
+			return 0, err
+		}
+	}
+	switch {
+	case e.closed:
+		return 0, net.ErrClosed
+	case e.broken:
+		return 0, errReset
+	}
+	e.written, e.unread = append(e.written, p...), e.unread+len(p)
+	e.flushSoon()
+	return len(p), nil
+}
+
+// Close implements net.Conn. The peer reads what was written, and then io.EOF.
+func (e *conn) Close() error {
+	e.c.mu.Lock()
+	defer e.c.mu.Unlock()
+	if !e.closed {
+		e.closed = true
+		e.peer.freeWindow(len(e.received))
+		e.flushSoon()
+		e.interrupt()
+	}
+	return nil
+}
+
+func (e *conn) interrupt() {
+	signal(e.reader.changed)
+	signal(e.writer.changed)
+}
+
+func (e *conn) flushSoon() {
+	if !e.flushing {
+		e.flushing = true
+		e.c.post(e.flush)
+	}
+}
+
+// SetDeadline implements net.Conn.
+func (e *conn) SetDeadline(t time.Time) error {
+	_ = e.SetReadDeadline(t)
+	return e.SetWriteDeadline(t)
+}
+
+// SetReadDeadline implements net.Conn.
+func (e *conn) SetReadDeadline(t time.Time) error { return e.setDeadline(&e.reader, t) }
+
+// SetWriteDeadline implements net.Conn.
+func (e *conn) SetWriteDeadline(t time.Time) error { return e.setDeadline(&e.writer, t) }
+
+func (e *conn) setDeadline(w *waiter, t time.Time) error {
+	e.c.mu.Lock()
+	defer e.c.mu.Unlock()
+	w.deadline = t
+	signal(w.changed)
+	return nil
+}
+
+// LocalAddr implements net.Conn.
+func (e *conn) LocalAddr() net.Addr {
+	if e == e.atNode {
+		return &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1+byte(e.node.Seat)), Port: clientPort}
+	}
+	return &net.TCPAddr{IP: net.IPv4(10, 1, byte(e.caller.number>>8), byte(e.caller.number))}
+}
+
+// RemoteAddr implements net.Conn.
+func (e *conn) RemoteAddr() net.Addr { return e.peer.LocalAddr() }

@@ -1,0 +1,188 @@
+package simtest
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/model"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+	"github.com/openvstorage/arakoon-go/sim/choice"
+	"github.com/openvstorage/arakoon-go/sim/cluster"
+	"github.com/openvstorage/arakoon-go/sim/oracle"
+)
+
+// history is what the clients have sent and seen, read from their connections. So a call that the client
+// repeats at another node is in it once per attempt.
+type history struct {
+	requests []*request
+	chosen   []core.Value // of each instance from 1 on
+	verdict  model.Report // zero until it is judged
+}
+
+// request is one request on a connection.
+type request struct {
+	op      model.Op // Unknown until it is answered; without Update and Query for other commands
+	command wire.Op
+	node    *node
+	place   int    // among those that the client has written at the same instant
+	digest  uint64 // of its bytes
+}
+
+// String shows what was asked.
+func (r *request) String() string {
+	switch {
+	case r.op.Update != nil:
+		return words(r.op.Update)
+	case r.op.Query != nil:
+		return words(r.op.Query)
+	default:
+		return r.command.String()
+	}
+}
+
+// tap reads the requests and answers of one connection.
+type tap struct {
+	history *history
+	client  int
+	node    *node
+
+	greeted           bool // the prologue has passed
+	scanner           wire.Scanner
+	requests, answers []byte     // not yet read
+	open              []*request // without an answer, oldest first
+}
+
+// sent takes in bytes of the client. It returns the first update that ends in them, or else the first read.
+func (t *tap) sent(now int64, b []byte) (first *request) {
+	t.requests = append(t.requests, b...)
+	if n, err := wire.ReadPrologue(t.requests, oracle.ClusterID); !t.greeted && err == nil {
+		t.greeted, t.requests = true, t.requests[n:]
+	}
+	for place := 0; t.greeted; place++ {
+		r := t.nextRequest()
+		if r == nil {
+			break
+		}
+		r.op.Call, r.place = now, place
+		t.open, t.history.requests = append(t.open, r), append(t.history.requests, r)
+		if first == nil && r.op.Query != nil || r.op.Update != nil && (first == nil || first.op.Update == nil) {
+			first = r
+		}
+	}
+	return first
+}
+
+// nextRequest returns nil until a whole request is there.
+func (t *tap) nextRequest() *request {
+	n, err := t.scanner.Scan(t.requests)
+	if n == 0 || err != nil {
+		return nil
+	}
+	frame := t.requests[:n:n]
+	t.requests = t.requests[n:]
+	r, _ := wire.DecodeRequest(frame) // the node refuses a malformed one
+	return &request{command: r.Op, node: t.node, digest: choice.StreamKey(0, string(frame)),
+		op: model.Op{Client: t.client, Update: r.Update, Query: r.Query, Weak: r.Consistency.Strictness != wire.Consistent, Unknown: true}}
+}
+
+// oldest returns the request that the next answer is for, or nil.
+func (t *tap) oldest() *request {
+	if len(t.open) == 0 {
+		return nil
+	}
+	return t.open[0]
+}
+
+// received takes in bytes of the node.
+func (t *tap) received(now int64, b []byte) {
+	if t.oldest() == nil {
+		return
+	}
+	t.answers = append(t.answers, b...)
+	for t.oldest() != nil {
+		rest := bytes.NewReader(t.answers)
+		buffered := bufio.NewReaderSize(rest, 256)
+		reply, err := wire.ReadReply(buffered, t.open[0].command)
+		if err != nil {
+			return // the rest is under way
+		}
+		t.answers = t.answers[len(t.answers)-rest.Len()-buffered.Buffered():]
+		t.answer(now, reply)
+	}
+}
+
+// answer ends the oldest request.
+func (t *tap) answer(now int64, reply wire.Reply) {
+	op := &t.open[0].op
+	t.open, op.Return = t.open[1:], now
+	var failure command.Error
+	if reply.Err != nil {
+		failure = *reply.Err
+	}
+	switch failure.Code {
+	case command.CodeNotMaster, command.CodeMaxConnections: // nothing behind it is executed either
+		op.Refused, op.Unknown = true, false
+		for _, r := range t.open {
+			r.op.Refused, r.op.Unknown, r.op.Return = true, false, now
+		}
+		t.open = nil
+	case command.CodeBadInput, command.CodeInconsistentRead, command.CodeDenied:
+		op.Refused, op.Unknown = true, false
+	case command.CodeNoLongerMaster, command.CodeGoingDown, command.CodeUnknownFailure:
+	default:
+		op.Unknown = false
+		op.Result = command.Result{Code: failure.Code, Message: failure.Message, Option: reply.Option, Count: int(reply.Count)}
+		op.Answer = command.Answer{Code: failure.Code, Message: failure.Message, Found: reply.Found, Count: reply.Count, Value: reply.Bytes,
+			Keys: reply.Keys, Values: reply.Values, Options: reply.Options, Entries: reply.Entries}
+	}
+}
+
+// unheardExecutions counts for each update, by its encoding, how often it was executed without its client
+// hearing of that.
+func (h *history) unheardExecutions() map[string]int {
+	counts := map[string]int{}
+	for _, v := range h.chosen {
+		updates, _ := v.Updates() // it was executed
+		for _, u := range updates {
+			counts[string(u)]++
+		}
+	}
+	for _, r := range h.requests {
+		if r.op.Update != nil && !r.op.Unknown && !r.op.Refused {
+			counts[string(command.Encode(r.op.Update))]--
+		}
+	}
+	return counts
+}
+
+// judge fails the test if no order of the operations explains what the clients saw.
+func (h *history) judge(t *testing.T, functions command.Functions) {
+	var ops []model.Op
+	for _, r := range h.requests {
+		if r.op.Update != nil || r.op.Query != nil {
+			ops = append(ops, r.op)
+		}
+	}
+	switch h.verdict = (model.Checker{Functions: functions, Steps: cluster.JudgeSteps}).Check(ops); h.verdict.Verdict {
+	case model.Linearizable:
+		return
+	case model.Violation:
+		fmt.Fprint(t.Output(), contradiction(h.verdict.Contradiction()))
+	default:
+		fmt.Fprintf(t.Output(), "simtest: the search for an order of %d operations takes too long, so linearizability is undecided.\n"+
+			"Next: let the test do less at the same time on the same keys, or leave Config.Linearizable out.\n", len(h.verdict.Failed))
+	}
+	t.Fail()
+}
+
+func contradiction(earlier *model.Op, later model.Op) string {
+	if earlier == nil {
+		return "simtest: the history is not linearizable. No order of the other operations explains this answer:\n" + opLine(later)
+	}
+	return "simtest: the history is not linearizable. These two operations contradict each other:\n" + opLine(*earlier) + opLine(later) +
+		"The second began after the first had ended, and its answer is only possible before the first.\n"
+}

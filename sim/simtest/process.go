@@ -1,0 +1,209 @@
+package simtest
+
+import (
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"strconv"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/access"
+	changes "github.com/openvstorage/arakoon-go/kvstore/history"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/service"
+	"github.com/openvstorage/arakoon-go/sim/cluster"
+	"github.com/openvstorage/arakoon-go/sim/oracle"
+)
+
+// node is a simulated machine.
+type node struct {
+	*cluster.Node
+	name                 string
+	process              *process // nil while it is down
+	downUntil, slowUntil int64
+	dark                 bool // it has no power: connections to it neither work nor break
+}
+
+const clientPort = 4000
+
+func (n *node) address() string { return net.JoinHostPort(n.name, strconv.Itoa(clientPort)) }
+
+func (n *node) running() bool { return n.Up && n.Replica != nil }
+
+// process is one process of a node, with production's service for clients in front of it. It implements
+// service.Backend, and the service's net.Listener.
+type process struct {
+	c         *Cluster
+	node      *node
+	replica   *replica.Replica
+	store     *kvstore.Store
+	service   *service.Service
+	published replica.Freshness // as the service was last told
+
+	accepted chan net.Conn
+	closed   chan struct{}
+}
+
+// followProcesses gives each new process a service, tells that what the process has published, and ends it
+// when the process has died.
+func (c *Cluster) followProcesses() {
+	for _, n := range c.nodes {
+		if n.process != nil && !n.process.alive() {
+			c.endProcess(n)
+		}
+		if n.process == nil && n.running() && !c.ending {
+			c.startProcess(n)
+		}
+		if p := n.process; p != nil && p.published != *p.Reads().Freshness() {
+			p.published = *p.Reads().Freshness()
+			c.wake(p.service.Published)
+		}
+	}
+}
+
+func (c *Cluster) startProcess(n *node) {
+	p := &process{c: c, node: n, replica: n.Replica, store: n.Machine.Store, accepted: make(chan net.Conn), closed: make(chan struct{})}
+	log := slog.New(slog.DiscardHandler)
+	cfg := service.Config{ClusterID: oracle.ClusterID, Name: n.name, Functions: c.cfg.Functions, Log: log, Audit: guard.NewAudit(log),
+		Singleton: func() bool { return c.cfg.Nodes == 1 }, Members: p.members}
+	cfg.Limits.SetDefaults()
+	p.service = service.New(cfg, p, []net.Listener{p})
+	n.process, n.dark = p, false
+	c.wake(p.service.Start)
+}
+
+func (c *Cluster) endProcess(n *node) {
+	if n.process != nil {
+		closeService := n.process.service.Close
+		c.wake(func() { c.closing.Go(closeService) }) // it may take virtual time
+		n.process = nil
+	}
+}
+
+func (p *process) alive() bool { return p.node.Up && p.node.Replica == p.replica }
+
+// answered passes an answer of a node's Replica on to its service.
+func (c *Cluster) answered(n *cluster.Node, a replica.Answer) {
+	p := c.nodes[n.Seat].process
+	c.wake(func() {
+		if callback, ordered := a.Tag.(func(replica.Answer)); ordered {
+			callback(a)
+		} else if p.alive() { // else its disk can't be read any more
+			service.DeliverAnswers([]replica.Answer{a})
+		}
+	})
+}
+
+// call has the next turn of the process run f, unless the process dies first.
+func (p *process) call(f func(*replica.Replica, core.Time)) {
+	p.c.mu.Lock()
+	defer p.c.mu.Unlock()
+	p.c.post(func() {
+		if p.alive() {
+			p.node.Call(f)
+		}
+	})
+}
+
+// Submit implements service.Backend.
+func (p *process) Submit(calls []*service.Call) error {
+	p.call(func(r *replica.Replica, _ core.Time) {
+		for _, call := range calls {
+			call.HandTo(r)
+		}
+	})
+	return nil
+}
+
+// Admit implements service.Backend.
+func (p *process) Admit(update []byte) error { return p.replica.Admit(update) }
+
+// Reads implements service.Backend.
+func (p *process) Reads() *replica.ReadView { return p.replica.Reads() }
+
+// History implements service.Backend.
+func (p *process) History() *changes.History { return p.store.History() }
+
+// Clock implements service.Backend.
+func (p *process) Clock() core.Time {
+	p.c.mu.Lock()
+	defer p.c.mu.Unlock()
+	return p.node.Clk.At(p.c.now())
+}
+
+// Status implements service.Backend.
+func (p *process) Status() replica.Status {
+	p.c.mu.Lock()
+	defer p.c.mu.Unlock()
+	return p.replica.Status(p.node.Clk.At(p.c.now()))
+}
+
+// Version implements service.Backend.
+func (p *process) Version() byte { return core.Version }
+
+// Policy implements service.Backend.
+func (p *process) Policy() *access.Policy { return p.store.Policy() }
+
+// PolicyPending implements service.Backend. Only a node with TLS waits for its policy.
+func (p *process) PolicyPending() bool { return false }
+
+// DropMaster implements service.Backend.
+func (p *process) DropMaster(done func(error)) { p.order(cluster.DropMaster, nil, done) }
+
+// Checkpoint implements service.Backend.
+func (p *process) Checkpoint(done func(error)) { p.order(cluster.CheckpointNow, nil, done) }
+
+// Collapse implements service.Backend.
+func (p *process) Collapse(keep int, step func(replica.Progress), done func(error)) {
+	p.order(cluster.Collapse(keep), step, done)
+}
+
+// Backup implements service.Backend. The client has no call that asks for one.
+func (p *process) Backup(<-chan struct{}) (int64, io.ReadCloser, error) {
+	return 0, nil, errors.New("a simulated node makes no backups")
+}
+
+func (p *process) order(give cluster.Order, step func(replica.Progress), done func(error)) {
+	tag := func(a replica.Answer) {
+		if a.Progress == nil {
+			done(a.Err)
+		} else if step != nil {
+			step(*a.Progress)
+		}
+	}
+	p.call(func(r *replica.Replica, now core.Time) { give(r, now, tag) })
+}
+
+// members answers the client's question for them.
+func (p *process) members() client.Membership {
+	st := p.Status()
+	m := client.Membership{Source: st.Name, Master: st.Master, Serving: st.Serving, Cluster: st.Members.Cluster.String(), Rule: st.Protocol.Rule.String(),
+		Instance: uint64(st.Members.Instance), Epoch: uint64(st.Members.Epoch), Voters: len(st.Members.Voters), Needed: len(st.Members.Voters)/2 + 1}
+	for _, v := range st.Members.Voters {
+		m.Members = append(m.Members, client.Member{Name: v.Name, Voter: true, Votes: true, ID: uint64(v.ID), IPs: []string{v.Name}, ClientPort: clientPort})
+	}
+	return m
+}
+
+// Accept implements net.Listener.
+func (p *process) Accept() (net.Conn, error) {
+	select {
+	case nc := <-p.accepted:
+		return nc, nil
+	case <-p.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+// Close implements net.Listener.
+func (p *process) Close() error {
+	close(p.closed)
+	return nil
+}
+
+// Addr implements net.Listener.
+func (p *process) Addr() net.Addr { return &net.TCPAddr{Port: clientPort} }

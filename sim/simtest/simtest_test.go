@@ -1,0 +1,179 @@
+package simtest
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+)
+
+var byHand = Config{Seeds: 1, Without: AllFaults}
+
+// increment adds one to the key that is its argument, and returns the sum.
+func increment(tx command.Tx, key command.Option) (command.Option, error) {
+	n, _ := strconv.Atoi(string(tx.Get(string(key.Bytes)).Bytes))
+	sum := []byte(strconv.Itoa(n + 1))
+	tx.Set(string(key.Bytes), sum)
+	return command.Some(sum), nil
+}
+
+func TestEveryCallWorks(t *testing.T) {
+	cfg := byHand
+	cfg.Linearizable, cfg.Functions = true, command.Functions{"increment": increment}
+	Run(t, cfg, func(t *testing.T, c *Cluster) {
+		ctx, k := t.Context(), c.Client()
+		ok := func(v any, err error) any { t.Helper(); require.NoError(t, err); return v }
+		large := bytes.Repeat([]byte("x"), 2*window)
+		require.NoError(t, k.Apply(ctx, client.NewSequence().Set("a", []byte("1")).Set("b", large).UserFunction("increment", client.Some([]byte("a")))))
+		require.Equal(t, client.Some([]byte("3")), ok(k.UserFunction(ctx, "increment", client.Some([]byte("a")))))
+		require.Equal(t, [][]byte{[]byte("3"), large}, ok(k.MultiGet(ctx, []string{"a", "b"})))
+		require.Equal(t, []byte("3"), ok(k.Get(ctx, "a", client.AtLeast(ok(k.GetTxID(ctx, "")).(client.Stamp)))))
+		require.Equal(t, true, ok(k.Exists(ctx, "a")))
+		require.Equal(t, []string{"a", "b"}, ok(k.PrefixKeys(ctx, "", -1)))
+		require.Len(t, ok(k.RevRangeEntries(ctx, client.Open(), client.Open(), -1)), 2)
+		require.EqualValues(t, 2, ok(k.KeyCount(ctx)))
+		require.ErrorIs(t, k.Assert(ctx, "a", client.None), client.ErrAssertionFailed)
+		require.ErrorIs(t, k.Delete(ctx, "c"), client.ErrNotFound)
+		_, err := k.MultiGet(ctx, []string{"c", "a", "d"})
+		require.ErrorIs(t, err, client.ErrNotFound)
+		_, err = k.UserFunction(ctx, "missing", client.None)
+		require.ErrorIs(t, err, client.ErrUserFunction)
+		require.Equal(t, 1, ok(k.DeletePrefix(ctx, "b")))
+
+		master := c.Master()
+		require.Equal(t, master, ok(k.WhoMaster(ctx)))
+		require.NotEmpty(t, ok(k.Statistics(ctx, "n1")).(client.Statistic).List)
+		require.Len(t, ok(k.Members(ctx, "")).(*client.Membership).Members, 3)
+		require.NoError(t, k.FlushStore(ctx, "n2"))
+		require.NoError(t, k.DropMaster(ctx, ""))
+		require.NotEqual(t, master, c.Master())
+		require.Equal(t, []byte("3"), ok(k.Get(ctx, "a", client.Local())))
+	})
+}
+
+func TestFaultsByHand(t *testing.T) {
+	Run(t, byHand, func(t *testing.T, c *Cluster) {
+		k := c.Client()
+		set := func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			defer cancel()
+			return k.Set(ctx, "key", []byte("value"))
+		}
+		c.LoseNextAnswer(k)
+		require.ErrorIs(t, set(), client.ErrOutcomeUnknown)
+		require.NoError(t, k.AssertExists(t.Context(), "key"))
+
+		require.NotEqual(t, c.KillMaster(), c.Master())
+		for i, inject := range []func(time.Duration, ...string){c.Kill, c.PowerOff, c.Pause, c.Partition} {
+			c.Heal()
+			require.NoError(t, k.Nop(t.Context()))
+			master := c.Master()
+			inject(time.Hour, master)
+			require.ErrorIs(t, set(), client.ErrOutcomeUnknown, i)
+			require.NoError(t, set(), i)
+			require.NotEqual(t, master, c.Master(), i)
+		}
+
+		c.Heal()
+		require.NoError(t, k.Nop(t.Context()))
+		c.SlowDisk(time.Hour, c.Nodes()...)
+		require.ErrorIs(t, set(), client.ErrOutcomeUnknown)
+
+		c.Heal()
+		c.FullDisk(time.Hour, c.Nodes()...)
+		time.Sleep(10 * time.Second)
+		require.ErrorIs(t, set(), client.ErrLimit)
+		require.NoError(t, k.Delete(t.Context(), "key"))
+		c.Heal()
+		require.NoError(t, set())
+
+		require.True(t, c.LoseDisk("n0"))
+		require.False(t, c.LoseDisk("n1"), "the second copy of three")
+		time.Sleep(30 * time.Second)
+		require.True(t, c.LoseDisk("n1"), "n0 is whole again")
+		require.NoError(t, k.AssertExists(t.Context(), "key"))
+
+		c.Heal()
+		require.NoError(t, k.Nop(t.Context()))
+		c.CutOff(time.Hour, k)
+		require.ErrorIs(t, set(), client.ErrOutcomeUnknown)
+	})
+}
+
+// A function runs once per call that is answered, whatever fails, on clusters of each size. The watch
+// shows every execution.
+func TestFunctionsAndWatchesUnderAllFaults(t *testing.T) {
+	for _, nodes := range []int{1, 2, 5} {
+		Run(t, Config{Seeds: 4, Nodes: nodes, Linearizable: true, Functions: command.Functions{"increment": increment}}, func(t *testing.T, c *Cluster) {
+			var copy client.Copy
+			k, watcher, answered, watched := c.Client(), c.Client(), 0, make(chan struct{})
+			go func() {
+				defer close(watched)
+				for b := range watcher.Watch(t.Context(), "", client.Place{}) {
+					if copy.Apply(b); copy.Entries["end"] != nil {
+						return
+					}
+				}
+			}()
+			for range 20 {
+				if _, err := k.UserFunction(t.Context(), "increment", client.Some([]byte("n"))); err == nil {
+					answered++
+				}
+				time.Sleep(500 * time.Millisecond)
+			}
+			c.Heal()
+			require.NoError(t, c.Client().Set(t.Context(), "end", []byte("yes")))
+			<-watched
+			executed, _ := strconv.Atoi(string(copy.Entries["n"]))
+			assert.True(t, answered <= executed && executed <= 20, "%d calls were answered, %d executed", answered, executed)
+		})
+	}
+}
+
+// Goroutines that start at the same instant ask for their clients themselves, and work beside each other.
+func TestSameSeedSameRun_ClientsBesideEachOther(t *testing.T) {
+	s := &suite{program: func(t *testing.T, c *Cluster) {
+		for g := range 4 {
+			go func() {
+				for k, n := c.Client(), 0; t.Context().Err() == nil; n++ {
+					_ = k.Set(t.Context(), fmt.Sprint(g), fmt.Append(nil, n))
+					_, _ = k.Get(t.Context(), "0", client.Local())
+					time.Sleep(time.Second)
+				}
+			}()
+		}
+		time.Sleep(6 * time.Second)
+	}}
+	require.NoError(t, s.cfg.prepare())
+	first := s.play(t, 1).transcript()
+	require.Empty(t, difference(first, s.play(t, 1).transcript()))
+	require.Contains(t, difference(first, s.play(t, 2).transcript()), "The first request that differs is number 1:\n  then: ")
+}
+
+func TestEachKindOfFaultComesUnlessLeftOut(t *testing.T) {
+	words := map[Faults]string{Crashes: "killed", Partitions: "cut off from", Pauses: "paused", SlowDisks: "syncs hang", FullDisks: "disk full",
+		LostDisks: "disk replaced", HandOvers: "hand over", Connections: "reaches no node"}
+	for kind, word := range words {
+		s := &suite{cfg: Config{Without: AllFaults &^ kind}, program: func(_ *testing.T, c *Cluster) {
+			c.Client()
+			time.Sleep(30 * time.Second)
+		}}
+		require.NoError(t, s.cfg.prepare())
+		story := ""
+		for seed := uint64(1); seed <= 20 && !strings.Contains(story, word); seed++ {
+			story += fmt.Sprint(s.play(t, seed).story.faults)
+		}
+		for other, word := range words {
+			assert.Equal(t, other == kind, strings.Contains(story, word), "%q in %s", word, story)
+		}
+	}
+}
