@@ -135,7 +135,7 @@ var markTable = [markEnd]markInfo{
 	MarkRoleRevoked:     {"role-revoked", "a user lost a role", 42},
 	MarkUpdateDenied:    {"update-denied", "an update was denied", 128},
 	MarkReadDenied:      {"read-denied", "a query was denied", 90},
-	MarkTooEarly:        {"too-early", "an update was refused because not all nodes speak its version", 76},
+	MarkTooEarly:        {"too-early", "an update was refused because not all nodes speak its version", 30},
 	MarkTruce:           {"truce", "a cluster recovered, and the faults began again", 741},
 }
 
