@@ -186,6 +186,7 @@ func TestReplay_WarnsOfWhatTheFilesCannotTell(t *testing.T) {
 		"the last entry, instance 1, changes keys": {Dirs: logOf(t, 0, nop, set)},
 		"had a part of instance 1 already":         {Dirs: logOf(t, 1, old.Fields(3, "k", old.None, old.None)), Store: dump(0)},
 		"the log ends before the store":            {Dirs: logOf(t, 0, nop), Store: dump(1)},
+		"doesn't say of which instance":            {Dirs: logOf(t, 0, nop), Store: "-", Input: strings.NewReader("i: None\n\"k\"\t\"v\"\n")},
 		"no log was given":                         {Store: dump(1)},
 		"keys of a nursery are left out":           {Dirs: logOf(t, 0, old.Fields(11, true, "left"))},
 		"":                                         {Dirs: logOf(t, 0, set, nop)},
