@@ -24,7 +24,7 @@ const unfinishedFile = "IMPORTING"
 // CheckFinished refuses the home of a node that has only a part of an import.
 func CheckFinished(home string) error {
 	if _, err := os.Stat(filepath.Join(home, unfinishedFile)); err == nil {
-		return fmt.Errorf("an import into %s has not finished (%s is there): wait for its end, or run arakoon import again", home, unfinishedFile)
+		return fmt.Errorf("an import into %s has not finished (%s is there): wait for its end, run arakoon import again, or empty the directories of all nodes", home, unfinishedFile)
 	}
 	return nil
 }
