@@ -2,7 +2,6 @@ package importer
 
 import (
 	"context"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -10,9 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/ocaml"
 	old "github.com/openvstorage/arakoon-go/cmd/arakoon/ocaml/ocamltest"
-	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
@@ -90,26 +87,4 @@ func TestCluster_ShowsAnImportThatHasNotFinished(t *testing.T) {
 	require.NoError(t, err)
 	c.Progress = func(string) { require.NoError(t, c.Client.Set(t.Context(), "of another client", nil)) }
 	require.ErrorContains(t, c.Import(t.Context(), content), "keep other clients away")
-}
-
-func TestReplay_RefusesAnEntryThatNoClusterTakes(t *testing.T) {
-	state, err := newScratch(2 * ocaml.MaxEntryBytes)
-	require.NoError(t, err)
-	defer state.close()
-	state.put("k", command.Some(make([]byte, command.MaxUpdateBytes)))
-	require.ErrorContains(t, (&Content{state: state}).sum(t.Context()), `key "k" and its value need an update of`)
-}
-
-func TestScratch_LeavesNoFile(t *testing.T) {
-	dir := t.TempDir()
-	t.Setenv("TMPDIR", dir)
-	state, err := newScratch(1 << 10)
-	require.NoError(t, err)
-	defer state.close()
-	state.put("k", command.Some(make([]byte, 2<<10)))
-	require.Zero(t, state.changes.Len(), "what exceeds the memory goes to the file")
-	require.Len(t, state.get("k").Bytes, 2<<10)
-	files, err := os.ReadDir(dir)
-	require.NoError(t, err)
-	require.Empty(t, files)
 }

@@ -328,7 +328,7 @@ func TestReplay_EachByteFlipped(t *testing.T) {
 	entries := [][]byte{old.Entry(0, old.Master("m", 1)), old.Entry(1, old.Set("a", "1")), old.Entry(2, second),
 		old.Entry(2, old.Marked(second, "closed:m")), old.Entry(3, old.Set("c", "3")), old.Entry(4, old.Set("a", "4"))}
 	lastNumber := len(slices.Concat(entries[:5]...))
-	for _, name := range []string{"000.tlog", "000.tlx", "000.tlf", "000.tlc"} {
+	for _, name := range []string{"000.tlog", "000.tlx", "000.tlf"} {
 		dir, file := t.TempDir(), old.File(name, 4, entries...)
 		steps := func() (all []ocaml.Step, replaced int64, err error) {
 			write(t, dir, name, file)

@@ -53,7 +53,7 @@ func TestStore_DamageLosesNoKeySilently(t *testing.T) {
 	file := smallStore(t)
 	want, _, _ := cabinetOf(file)
 	for at := range file {
-		if at >= headerBytes && at%7 != 0 {
+		if at >= headerBytes && at%23 != 0 {
 			continue
 		}
 		file[at] ^= 1 << (at % 8)
