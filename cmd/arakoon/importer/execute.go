@@ -55,16 +55,16 @@ func (t *transaction) step(s *ocaml.Step, inSequence bool) error {
 	case ocaml.TagDelete:
 		return failUnless(t.Delete(key))
 	case ocaml.TagTestAndSet:
-		if t.Get(key).Equal(s.Expected) {
+		if t.find(key).Equal(s.Expected) {
 			t.cache[key] = s.Value
 		}
 	case ocaml.TagDeletePrefix:
 		t.state.deletePrefix(key)
 		t.wrote = true
 	case ocaml.TagAssert:
-		return failUnless(t.Get(key).Equal(s.Expected))
+		return failUnless(t.find(key).Equal(s.Expected))
 	case ocaml.TagAssertExists:
-		return failUnless(t.Get(key).Some)
+		return failUnless(t.find(key).Some)
 	case ocaml.TagAssertRange:
 		return failUnless(t.hasExactly(key, s.Keys()))
 	case ocaml.TagUserFunction:
@@ -96,15 +96,12 @@ func (t *transaction) hasExactly(prefix string, keys []string) bool {
 	return len(keys) == 0
 }
 
-// ErrUnknownFunction is given for a log that calls a user function which isn't linked.
-var ErrUnknownFunction = errors.New("this binary doesn't have it")
-
 // callFunction runs a user function. Within a sequence only a failed assertion is survived by the OCaml
 // Arakoon, so any other failure there has no outcome to be imported.
 func (t *transaction) callFunction(name string, arg command.Option, inSequence bool) error {
 	function := t.functions[name]
 	if function == nil {
-		return fmt.Errorf("calls the user function %q, and %w", name, ErrUnknownFunction)
+		return fmt.Errorf("calls the user function %q, and this binary doesn't have it", name)
 	}
 	err := t.run(function, arg)
 	var answer *command.Error
@@ -125,12 +122,19 @@ func (t *transaction) run(function command.Function, arg command.Option) (err er
 	return err
 }
 
-// Get implements command.Tx.
-func (t *transaction) Get(key string) command.Option {
+// find returns the value that the update sees, which must not be changed.
+func (t *transaction) find(key string) command.Option {
 	if value, written := t.cache[key]; written {
 		return value
 	}
 	return t.state.get(key)
+}
+
+// Get implements command.Tx.
+func (t *transaction) Get(key string) command.Option {
+	value := t.find(key)
+	value.Bytes = bytes.Clone(value.Bytes)
+	return value
 }
 
 // Set implements command.Tx.
@@ -138,7 +142,7 @@ func (t *transaction) Set(key string, value []byte) { t.cache[key] = command.Som
 
 // Delete implements command.Tx.
 func (t *transaction) Delete(key string) bool {
-	there := t.Get(key).Some
+	there := t.find(key).Some
 	if there {
 		t.cache[key] = command.None
 	}
