@@ -35,7 +35,7 @@ const maxFreezeBackoff = 5
 // mustReport says whether this node has something to tell the master: that it lacks a vote, or
 // that its address isn't the one in the log.
 func (n *Node) mustReport() bool {
-	if n.identity.genesis == nil {
+	if n.identity.genesis == nil || n.cfg.CatchUpOnly {
 		return false
 	}
 	address := n.cfg.Seats[n.cfg.Self].Address
@@ -319,6 +319,9 @@ func (n *Node) admitting(name string) Membership {
 	in := *m.Find(name)
 	in.ID, in.Incarnation, in.Address = m.LastID, a.disk, cmp.Or(a.Address, in.Address)
 	m.Change = Change{Removed: m.Replaces, Added: in}
+	if m.Replaces != "" && name == m.Joining {
+		m = m.retiring(removedName(m.Replaces), true)
+	}
 	if old := m.Voter(name); old != nil {
 		m.Change.Removed = name
 		m = m.retiring(old.Incarnation, true)

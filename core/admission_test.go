@@ -310,3 +310,59 @@ func TestAddress_IsWrittenOnceHoweverLongThatTakes(t *testing.T) {
 	c.run(testLease * 4 / 5)
 	require.Equal(t, 1, m.node.InFlight())
 }
+
+// restartWith restarts a host with another file.
+func (c *cluster) restartWith(h *host, file string) {
+	name := h.name()
+	h.cfg.Seats = seatsOf(file)
+	h.cfg.Self = Seat(slices.IndexFunc(h.cfg.Seats, func(s SeatConfig) bool { return s.Name == name }))
+	h.cfg.ProcessID++
+	c.start(h)
+}
+
+func TestListed_ANodeVotesOnceAllFilesListIt(t *testing.T) {
+	c := founded(t, "a b c")
+	d := c.boot("d", "a b c d")
+	last := c.followers()[0]
+	for _, h := range c.hosts[:3] {
+		if h != last {
+			c.restartWith(h, "a b c d")
+		}
+	}
+	last.node.cfg.CatchUpOnly = true // so that it isn't the master, which would know no d
+	c.run(8 * testLease)
+	require.Nil(t, c.elect().node.Membership().Find("d"), "one file doesn't list it")
+	c.restartWith(last, "a b c d")
+	c.votesAs(d, 4)
+	c.must(VerbAdd, "d", "") // of an operator that doesn't know
+}
+
+func TestListed_NotAfterAnOrderRemovedIt(t *testing.T) {
+	c := founded(t, "a")
+	c.restartWith(c.hosts[0], "a b")
+	b := c.boot("b", "a b")
+	c.votesAs(b, 2)
+	c.must(VerbRemove, "b", "")
+	c.newDisk(b)
+	c.run(8 * testLease)
+	require.Nil(t, c.elect().node.Membership().Find("b"))
+	c.must(VerbAdd, "b", "")
+}
+
+func TestProgress_EndsWithTheSecondUnansweredHeartbeat(t *testing.T) {
+	for _, masterStays := range []bool{true, false} {
+		c := founded(t, "a b")
+		stays, goes := c.elect(), c.followers()[0]
+		if !masterStays {
+			stays, goes = goes, stays
+		}
+		for range 50 {
+			c.run(testLease / 37)
+			require.Less(t, c.now, stays.node.ProgressUntil())
+		}
+		goes.down = true
+		c.run(2*testLease/5 + margin(testLease) + testLease/100)
+		require.GreaterOrEqual(t, c.now, stays.node.ProgressUntil())
+		require.NotEqual(t, NoSeat, stays.node.Master(), "the lease is still running")
+	}
+}

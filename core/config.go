@@ -48,6 +48,8 @@ type Config struct {
 	Rule Rule
 	// Masters are the only seats that may lead; none: any that may campaign.
 	Masters SeatSet
+	// CatchUpOnly keeps this process from campaigning and from asking for a vote: it is about to end.
+	CatchUpOnly bool
 	// Preferred seats lead whenever one of them is caught up and has been so for
 	// StableFor (0: two lease periods).
 	Preferred SeatSet

@@ -69,7 +69,7 @@
 //	identity                        first boot, wiped disks
 //	amnesia, damage                 disks that have forgotten promises, or entries
 //	membership, seats, boundary     the voters, and how one set of them follows another
-//	admission, orders               how a node gets a vote: by itself, or by an operator
+//	admission, orders               how a node gets a vote: by itself, by an operator, or by all files
 //	quorum                          the rules, and the proof that they intersect
 //	setting, locality               which datacentres count, and an operator's orders about them
 //	digests                         which state machine has diverged

@@ -27,7 +27,10 @@ type (
 	HandOver struct {
 		To        Seat
 		RequestID RequestID
+		Temporary bool // as after DropMaster, a preferred node comes back by itself
 	}
+	// Maintenance says that an operator's work on this node's files has begun (Running), or has ended.
+	Maintenance struct{ Running bool }
 	// Waive takes a datacentre out of the locality rule, or back in, on an
 	// operator's order (locality.go).
 	Waive struct {
@@ -66,6 +69,7 @@ func (Applied) isInput()          {}
 func (DropMaster) isInput()       {}
 func (BootstrapWithout) isInput() {}
 func (HandOver) isInput()         {}
+func (Maintenance) isInput()      {}
 func (Waive) isInput()            {}
 func (Digests) isInput()          {}
 func (Installing) isInput()       {}

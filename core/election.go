@@ -24,6 +24,7 @@ type election struct {
 	highestRound         uint64        // highest round heard of
 	campaignWhenCaughtUp bool          // the end of the catch-up brings campaignAt forward
 	readiness            readiness
+	inMaintenance        bool // see onMaintenance
 	lagBackoff           lagBackoff
 }
 

@@ -70,7 +70,7 @@ func (n *Node) Forget(dropProgress bool) Position {
 }
 
 // forgetMembers is the part of Forget about members. The explorer proposes its one change of voters
-// itself, so applicants don't matter. Nor does fetchedFrom of a voter that stays one: its entries
+// itself, so applicants and files don't matter. Nor does fetchedFrom of a voter that stays one: its entries
 // are accepted unasked.
 func (n *Node) forgetMembers() {
 	n.proposer.admissions.due = false
@@ -79,7 +79,7 @@ func (n *Node) forgetMembers() {
 	}
 	for k := range n.learner.peers {
 		p := &n.learner.peers[k]
-		p.applicant = applicant{}
+		p.applicant, p.file = applicant{}, heardFile{}
 		if p.epoch <= n.members.Epoch {
 			p.epoch = 0
 		}
@@ -204,6 +204,8 @@ func (n *Node) codeAdmissions(c *coder) {
 		c.instance(&p.epoch)
 		c.bytes(p.fetchedFrom[:])
 		c.applicant(&p.applicant)
+		word(c, &p.file.voters)
+		word(c, &p.file.heardAt)
 	}
 }
 
@@ -293,6 +295,7 @@ func (n *Node) codeProposer(c *coder) {
 	word(c, &n.proposer.handOver.target)
 	word(c, &n.proposer.handOver.requestID)
 	c.bool(&n.proposer.handOver.forPreferred)
+	c.bool(&n.proposer.handOver.temporary)
 }
 
 func (n *Node) codeElection(c *coder) {
@@ -302,7 +305,8 @@ func (n *Node) codeElection(c *coder) {
 	list(c, &n.election.promises, func(p *receivedPromise) { word(c, &p.seat); list(c, &p.entries, c.entry) })
 	word(c, &n.election.highestRound)
 	c.bool(&n.election.campaignWhenCaughtUp)
-	c.bool(&n.election.readiness.declined)
+	c.bool(&n.election.inMaintenance)
+	word(c, &n.election.readiness.declinedUntil)
 	word(c, &n.election.readiness.failedBallots)
 	c.ballot(&n.release.ballot)
 	c.instance(&n.release.commit)

@@ -21,6 +21,7 @@ type handOver struct {
 	target       Seat // NoSeat: the first voter that is ready
 	requestID    RequestID
 	forPreferred bool // a preferred node asked for it, not an operator
+	temporary    bool // the operator wants this node out of the way for a while only
 	deadline     Time // when it is abandoned, and the master goes on
 	heartbeatAt  Time // when the next heartbeat asks how far the voters are
 	// notBefore is when a preferred node may be given another chance.
@@ -49,6 +50,7 @@ func (n *Node) onHandOver(in HandOver) {
 		return
 	}
 	n.beginHandOver(in.To, in.RequestID)
+	n.proposer.handOver.temporary = in.Temporary
 }
 
 // cannotHandOver says why mastership can't go to that seat (NoSeat: to any) now; done if it can.
@@ -176,7 +178,9 @@ func (n *Node) resign(to Seat) {
 	// One period: if nobody has led by then, nobody else will.
 	n.election.abstainUntil = n.now.Add(n.cfg.LeasePeriod)
 	n.campaignAfter(n.election.abstainUntil, n.jitter())
-	n.election.readiness.declined = !h.forPreferred
+	if !h.forPreferred {
+		n.decline(h.temporary)
+	}
 	n.handOverEnded(h.requestID, "")
 }
 

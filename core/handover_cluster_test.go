@@ -167,7 +167,7 @@ func TestPreferred_TakesMastershipWhenItHasBeenReadyForAWhile(t *testing.T) {
 	c.until("it leads again", 5*time.Second, func() bool { return c.master() != nil && c.master().cfg.Self == 1 })
 }
 
-func TestPreferred_DroppedByHandItStaysAwayUntilItIsRestarted(t *testing.T) {
+func TestPreferred_MovedByHandItStaysAwayUntilItIsRestarted(t *testing.T) {
 	c := newCluster(t, 3)
 	c.change(func(cfg *Config) { cfg.Preferred = 0b010 })
 	c.elect()

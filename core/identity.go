@@ -205,6 +205,9 @@ func (n *Node) onIdentity(env *Envelope, m *Identity) {
 			n.countRefusal(RefusedHistory)
 			return
 		}
+		if n.fromVoter(env) || n.voter(env.From) == nil {
+			n.learner.peers[env.From].file = heardFile{m.Voters, n.now}
+		}
 		n.noteAdopted(m.Adopted)
 		reminder := *m
 		if !n.fromVoter(env) && env.Epoch <= n.members.Epoch || !n.ballotPlausible(env.From, m) { // only voters were ever told what is on this disk

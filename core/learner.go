@@ -30,6 +30,7 @@ type peer struct {
 	commit          Instance    // the highest commit index that it reported
 	unansweredSince Time        // since when it is asked for entries that it has, and sends none; 0: it isn't
 	acked           Acknowledged
+	file            heardFile
 	spoken          spoken
 	functions       heardFunctions
 	vote            heardVote // for status only: no decision depends on it

@@ -39,7 +39,8 @@ type Membership struct {
 	Change            Change   // chosen with this membership, and not in force yet
 	LastID            MemberID // the highest that was ever given
 	// Retired are the last disks that lost their vote to another. They get it back by an order
-	// only: two machines of one name would else take it from each other for ever.
+	// only: two machines of one name would else take it from each other for ever. The last names
+	// that orders have removed stand here too (removedName).
 	Retired []Incarnation
 }
 
@@ -120,12 +121,18 @@ func (m Membership) withoutLearner(name string) Membership {
 	return m
 }
 
-// retiring returns m with a disk among the retired ones, or not among them.
+// retiring returns m with a disk, or a removedName, among the retired ones or not among them. The
+// oldest of its kind makes room for it.
 func (m Membership) retiring(disk Incarnation, retired bool) Membership {
 	m.Retired = slices.DeleteFunc(slices.Clone(m.Retired), func(d Incarnation) bool { return d == disk })
-	if retired && !disk.IsZero() {
-		m.Retired = append(m.Retired[max(0, len(m.Retired)+1-maxRetired):], disk)
+	if !retired || disk.IsZero() {
+		return m
 	}
+	sameKind := slices.DeleteFunc(slices.Clone(m.Retired), func(d Incarnation) bool { return isRemovedName(d) != isRemovedName(disk) })
+	if len(sameKind) >= maxRetired {
+		m = m.retiring(sameKind[0], false)
+	}
+	m.Retired = append(m.Retired, disk)
 	return m
 }
 

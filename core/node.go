@@ -111,6 +111,8 @@ func (n *Node) onRareInput(in Input) {
 	switch in := in.(type) {
 	case HandOver:
 		n.onHandOver(in)
+	case Maintenance:
+		n.onMaintenance(in.Running)
 	case Waive:
 		n.onWaive(in)
 	case ChangeMembers:

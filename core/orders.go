@@ -1,8 +1,11 @@
 package core
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/binary"
 	"fmt"
+	"hash/fnv"
 	"slices"
 	"strings"
 )
@@ -97,7 +100,8 @@ func (n *Node) refusedOneAtATime() Outcome {
 }
 
 func (n *Node) remove(o Order) Outcome {
-	m, name := n.members.Membership, o.Node.Name
+	name := o.Node.Name
+	m := n.members.retiring(removedName(name), true)
 	switch {
 	case m.Find(name) == nil && o.Repeated:
 		return done
@@ -118,6 +122,7 @@ func (n *Node) addExistingVoter(o Order) Outcome {
 	answers := n.answering(n.now.Add(-n.cfg.LeasePeriod), 0).Has(seat)
 	claimed, disk := !answers && n.hasApplicant(seat), n.learner.peers[seat].applicant.disk
 	replaced := o.Verb == VerbReplace && o.Repeated && n.members.Voter(o.Old) == nil
+	o.Repeated = o.Repeated || o.Verb == VerbAdd && n.listedLater(name) // the files may have been faster
 	wantsVote := o.Verb == VerbPromote || o.Verb == VerbAdd || replaced
 	switch {
 	case wantsVote && claimed && slices.Contains(n.members.Retired, disk):
@@ -146,6 +151,8 @@ func (n *Node) addLearner(o Order) Outcome {
 		return refused("%s is a learner already: arakoon member promote %[1]s gives it a vote", name)
 	case m.Joining == name && m.Replaces == o.Old:
 		return n.pendingVote(name)
+	case o.Verb == VerbAdd && m.Replaces == "" && n.listedLater(name) && n.listedLater(m.Joining): // the files add both in turn
+		return n.pendingVote(m.Joining)
 	case m.Joining != "":
 		return n.refusedOneAtATime()
 	case o.Verb == VerbReplace && m.Voter(o.Old) == nil:
@@ -288,3 +295,80 @@ func (n *Node) mayLead(v Member) bool {
 	}
 	return !v.Witness && n.cfg.allowsMaster(seat)
 }
+
+// Arakoon's scripts add a node by writing it into every file and restarting the nodes. A master takes
+// that for an order to add it, once the node has caught up and all voters, and the node itself, have
+// said that their files list the same voters as the master's. From there on it is as after VerbAdd.
+
+// heardFile is the list of voters in a peer's file, as its voterHash.
+type heardFile struct {
+	voters  uint64
+	heardAt Time // 0: never
+}
+
+// admitListed proposes that a node gets a vote because all files list it, or asks for the files.
+func (n *Node) admitListed() {
+	if !n.membersMayChange() || n.members.Joining != "" || n.changingVoters() {
+		return
+	}
+	for _, s := range n.members.file {
+		seat := n.SeatOf(s.Name)
+		if seat == NoSeat || !n.hasApplicant(seat) || n.members.Find(s.Name) != nil || !n.listedLater(s.Name) || n.wasRemoved(s.Name) {
+			continue
+		}
+		if n.whyNotCaughtUp(s.Name) == "" && n.filesAgree(n.identity.voters.With(seat)) && n.proposeListed(s) {
+			return
+		}
+	}
+}
+
+// listedLater reports whether this node's file lists a voter of that name which is no founder.
+func (n *Node) listedLater(name string) bool {
+	return n.identity.genesis.Membership().Voter(name) == nil &&
+		slices.ContainsFunc(n.members.file, func(s SeatConfig) bool { return s.Name == name && !s.Learner })
+}
+
+// filesAgree reports whether these nodes have lately told the list of voters that this node's file
+// has. It asks them again, since any of them may restart with another file.
+func (n *Node) filesAgree(seats SeatSet) bool {
+	agree, own := true, n.voterHash()
+	for seat := range Seat(len(n.cfg.Seats)) {
+		if f := n.learner.peers[seat].file; seats.Has(seat) && seat != n.cfg.Self {
+			agree = agree && f.voters == own && f.heardAt != 0 && n.now <= f.heardAt.Add(n.cfg.LeasePeriod/2)
+			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
+		}
+	}
+	return agree
+}
+
+// proposeListed makes a node of the file the learner that gets a vote, unless an order to add it would
+// be refused.
+func (n *Node) proposeListed(s SeatConfig) bool {
+	m, added := n.members.Membership, Member{Name: s.Name, Datacentre: s.Datacentre, Witness: s.Witness, Address: s.Address}
+	m.Learners, m.Joining = withMember(m.Learners, added), s.Name
+	up := n.answering(n.now.Add(-n.cfg.LeasePeriod/2), 0)
+	if !n.mayProposeMembers() || m.whyCannotAdd(added, "") != "" || n.whyUnviable(Change{Added: added}, up) != "" {
+		return false
+	}
+	n.proposeMembers(m)
+	return true
+}
+
+// wasRemoved reports whether an order took the node of that name out. Files that still list it don't
+// bring it back, whatever disk it has.
+func (n *Node) wasRemoved(name string) bool {
+	return slices.Contains(n.members.Retired, removedName(name))
+}
+
+// removedPrefix begins the entries of Membership.Retired that stand for names, not for disks.
+const removedPrefix = "removed:"
+
+// removedName is the entry of Membership.Retired that stands for a name. Builds that don't know of
+// such entries take it for a disk that never speaks.
+func removedName(name string) Incarnation {
+	h := fnv.New64a()
+	h.Write([]byte(name))
+	return Incarnation(binary.LittleEndian.AppendUint64([]byte(removedPrefix), h.Sum64()))
+}
+
+func isRemovedName(entry Incarnation) bool { return bytes.HasPrefix(entry[:], []byte(removedPrefix)) }

@@ -42,15 +42,15 @@ func (n *Node) readyToLead() bool { return !n.learner.installing && n.eligibleTo
 // eligibleToLead is readyToLead without regard to a snapshot that is being installed.
 func (n *Node) eligibleToLead() bool {
 	return n.electable().Has(n.cfg.Self) && n.identity.member != 0 && n.identity.allAdopted() && n.votes() &&
-		n.learner.commit+1 >= n.members.Epoch && !n.learner.rebuilding && n.Verdict() != VerdictDiverged
+		!n.cfg.CatchUpOnly && n.learner.commit+1 >= n.members.Epoch && !n.learner.rebuilding && n.Verdict() != VerdictDiverged
 }
 
 // readiness is what a follower knows about its own readiness to lead.
 type readiness struct {
 	readySince Time // since when it has been ready without a break; Never: it isn't ready
-	// declined says that an operator took mastership from this node. Even if preferred, it doesn't
-	// ask for it until it has led again or is restarted.
-	declined bool
+	// declinedUntil is until when this node doesn't ask for mastership, even if preferred, because an
+	// operator took that from it. Never: until it has led again or is restarted; 0: nobody took it.
+	declinedUntil Time
 	// failedBallots counts the ballots of a preferred node since it last got something chosen. One
 	// whose large messages don't pass would else take mastership again and again, each time
 	// from a master that does its work.
@@ -77,10 +77,33 @@ func (n *Node) updateReadiness(commit Instance, afterSilence bool) bool {
 // wantsToLead reports whether this node asks for mastership in its heartbeat answers.
 func (n *Node) wantsToLead() bool {
 	r := &n.election.readiness
-	if !n.cfg.Preferred.Has(n.cfg.Self) || r.declined || r.readySince == Never {
+	if !n.cfg.Preferred.Has(n.cfg.Self) || n.now < r.declinedUntil || n.election.inMaintenance || r.readySince == Never {
 		return false
 	}
 	return n.now >= r.readySince.Add(n.cfg.stableFor()<<min(r.failedBallots, maxPreferredBackoff))
+}
+
+// decline keeps this node from asking for the mastership that it has just given up: for a lease
+// period if that was temporary, which gives a script the time to begin its maintenance.
+func (n *Node) decline(temporary bool) {
+	n.election.readiness.declinedUntil = Never
+	if temporary {
+		n.election.readiness.declinedUntil = n.now.Add(n.cfg.LeasePeriod)
+	}
+}
+
+// onMaintenance keeps a preferred node from asking for mastership during maintenance. One that was
+// dropped asks at once afterwards: it didn't leave for a fault, so it needn't prove stable.
+func (n *Node) onMaintenance(running bool) {
+	n.election.inMaintenance = running
+	r := &n.election.readiness
+	if running || r.declinedUntil == 0 || r.declinedUntil == Never {
+		return
+	}
+	r.declinedUntil = 0
+	if r.readySince != Never {
+		r.readySince = min(r.readySince, n.now.Add(-n.cfg.stableFor()))
+	}
 }
 
 // handOverToPreferred is the master's answer to a preferred node that wants to lead. A preferred

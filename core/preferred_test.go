@@ -177,7 +177,44 @@ func TestWantsToLead_WaitsLongerAfterFailedTerms(t *testing.T) {
 func TestWantsToLead_HavingLedItStartsAnew(t *testing.T) {
 	s := preferred(t)
 	s.beat(testLease/5, 0)
-	s.n.election.readiness.declined = true // dropped by hand
+	s.n.decline(false) // moved away by hand
 	s.lead()
 	require.Equal(t, readiness{readySince: Never, failedBallots: 1}, s.n.election.readiness)
+}
+
+// dropped is a preferred node that an operator took mastership from. It is stable after half a period.
+func dropped(t *testing.T, temporary bool) *solo {
+	s := preferred(t)
+	s.n.cfg.StableFor = testLease / 2
+	s.n.decline(temporary)
+	return s
+}
+
+// beatsUntilItAsks counts heartbeats, five to a period; 100: it doesn't ask.
+func (s *solo) beatsUntilItAsks() int {
+	beats := 1
+	for beats < 100 && !s.beat(testLease/5, 0) {
+		beats++
+	}
+	return beats
+}
+
+func TestWantsToLead_APeriodAfterADropButNotAfterAMove(t *testing.T) {
+	require.Equal(t, 5, dropped(t, true).beatsUntilItAsks())
+	s := dropped(t, false)
+	s.step(Maintenance{})
+	require.Equal(t, 100, s.beatsUntilItAsks())
+}
+
+func TestWantsToLead_AsSoonAsMaintenanceHasEnded(t *testing.T) {
+	s := dropped(t, true)
+	s.step(Maintenance{Running: true})
+	s.step(Maintenance{})
+	require.Equal(t, 1, s.beatsUntilItAsks())
+
+	s = dropped(t, true)
+	s.step(Maintenance{Running: true})
+	require.Equal(t, 100, s.beatsUntilItAsks())
+	s.step(Maintenance{})
+	require.Equal(t, 1, s.beatsUntilItAsks())
 }

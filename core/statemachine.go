@@ -68,6 +68,8 @@ type StateMachine interface {
 	// content. An error other than disk.ErrFull means that the file must not be used any more.
 	NextSlice(log bool) Slice
 	FinishSlice(s Slice) error
+	// Shrink makes the next slices give back free space of the file even if it is little.
+	Shrink()
 	// Checkpoints returns the instances of the newest durable checkpoint and of the
 	// one before, either of which a restart may find.
 	Checkpoints() (newest, older Instance)

@@ -80,6 +80,33 @@ func (n *Node) MasterUntil() Time {
 	}
 }
 
+// ProgressUntil returns until when an update can be expected to be chosen: while a majority has
+// answered one of the last two heartbeats, or, on another node, while one of them has arrived. The
+// lease would say so for a whole period after the last other voter has gone.
+func (n *Node) ProgressUntil() Time {
+	if n.Master() == NoSeat || n.proposer.role == RoleMaster && (n.LeaseEnd() == 0 || !n.electionQuorum().Met(n.votesLeft())) {
+		return 0
+	}
+	return n.MasterUntil().Add(-3 * n.cfg.LeasePeriod / 5)
+}
+
+// LastHeard returns the last instance that a node holds, as far as this one has heard; 0: it hasn't.
+// A master hears of all nodes, the others mostly of the master.
+func (n *Node) LastHeard(seat Seat) Instance {
+	switch p := &n.learner.peers[seat]; {
+	case seat == n.cfg.Self:
+		return n.learner.commit
+	case n.hasApplicant(seat):
+		return p.applicant.Applied
+	case n.proposer.role != RoleMaster:
+		return p.commit
+	case p.voter == nil:
+		return p.applicant.Applied
+	default:
+		return min(max(p.commit, n.proposer.progress[seat].match), n.learner.commit)
+	}
+}
+
 // HeardCommit returns the highest instance that anybody said is chosen.
 func (n *Node) HeardCommit() Instance {
 	heard := n.learner.commit

@@ -94,7 +94,7 @@ func (n *Node) stepDownAndBackOff() {
 
 func (n *Node) onDropMaster() {
 	if n.proposer.role == RoleMaster {
-		n.election.readiness.declined = true
+		n.decline(true)
 		n.stepDownAndBackOff()
 	}
 }
@@ -124,6 +124,7 @@ func (n *Node) tickMaster() {
 		n.raiseVersion()
 		n.waiveLostDisks()
 		n.contactJoining()
+		n.admitListed()
 		n.proposer.admissions.due = true
 	}
 	n.tickAdmissions()

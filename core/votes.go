@@ -79,6 +79,16 @@ func (n *Node) VoteOf(seat Seat) Vote {
 	}
 }
 
+// votesLeft returns the voters that aren't known to have lost their vote.
+func (n *Node) votesLeft() (left SeatSet) {
+	for _, seat := range n.Voters() {
+		if !n.VoteOf(seat).Lost() {
+			left = left.With(seat)
+		}
+	}
+	return left
+}
+
 // noteVote takes in what a message shows of its sender's vote.
 func (n *Node) noteVote(env *Envelope) {
 	if !n.knowsThisDisk(env) {

@@ -16,8 +16,7 @@ func (s *Store) Owner() core.Incarnation { return s.owner.incarnation }
 // Keep implements core.StateMachine. An empty state is accepted for any cluster.
 func (s *Store) Keep(cluster core.Incarnation) error {
 	o := &s.owner
-	setting, _ := core.DecodeSetting(s.Setting()) // one that can't be read names no cluster
-	own := setting.Members.Cluster
+	own := s.Cluster()
 	switch {
 	case o.incarnation.IsZero(), own.IsZero() && s.applied > 0:
 		return s.foreignError()

@@ -214,6 +214,13 @@ func (s *Store) recordContentDigest(m *immutableMemtable, root *tree.Root) {
 	o.unreportedDigests = withDigest(o.unreportedDigests, digest)
 }
 
+// Shrink implements core.StateMachine.
+func (s *Store) Shrink() {
+	if s.owner.file != nil {
+		s.owner.file.tree.Shrink()
+	}
+}
+
 // Checkpoints implements core.StateMachine.
 func (s *Store) Checkpoints() (newest, older core.Instance) {
 	if s.owner.file == nil {

@@ -88,6 +88,6 @@
 //   - A read: view.go, query.go, cursor.go (the merging iterator), emptyranges.go.
 //   - Both: users.go (what the caller may do).
 //   - Durability: checkpoint.go, meta.go, digest.go.
-//   - Snapshots: export.go, import.go.
+//   - Snapshots: export.go, import.go, copy.go (backups and head.db).
 //   - Figures and the need for disk space: stats.go.
 package kvstore

@@ -39,14 +39,3 @@ func policyOutcome(err error) outcome {
 	}
 	return outcome{Result: command.Failed(failure.Code, failure.Message), textUnchained: true}
 }
-
-// WithoutUsers returns a snapshot's manifest without its policy, for a backup: the store that is
-// imported with it has the same entries, and no users, roles or hashes of tokens.
-func WithoutUsers(manifest []byte) ([]byte, error) {
-	m, err := decodeManifest(manifest)
-	if err != nil {
-		return nil, err
-	}
-	m.policy = nil
-	return m.encode(), nil
-}

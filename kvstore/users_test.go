@@ -97,12 +97,11 @@ func TestUsers_AreInASnapshotAndItsDigest(t *testing.T) {
 	require.NotEqual(t, contentSum(stats.Keys, stats.Content, nil), stats.ContentDigests[0].Sum)
 }
 
-func TestWithoutUsers_LeavesNoHashInTheFile(t *testing.T) {
+func TestCopy_ABackupLeavesNoHashInTheFile(t *testing.T) {
 	from, d := lockedStore(t, simdisk.NewMem(0)), simdisk.NewMem(0)
-	manifest, err := WithoutUsers(from.Export().Manifest())
+	require.NoError(t, Copy{Disk: d, Path: "node.db"}.Build(from.Export()))
+	to, err := Open(Options{Disk: d, Path: "node.db"})
 	require.NoError(t, err)
-	require.EqualValues(t, 1, manifest[0], "the version that older builds read")
-	to := copyOf(t, from, manifest, d)
 	require.True(t, to.Policy().Open())
 	require.Equal(t, view(from).Content(), view(to).Content())
 	f, err := d.Open("node.db")

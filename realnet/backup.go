@@ -18,9 +18,6 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
-// backupChunk is how much of a checkpoint is read at a time, in bytes.
-const backupChunk = 1 << 20
-
 // Backup writes a checkpoint, copies it to a compact and verified store file, and returns that file
 // for reading; closing the reader removes it. It waits while maxBackups are running, and gives up when
 // cancel is closed.
@@ -38,85 +35,59 @@ func (s *Server) Backup(cancel <-chan struct{}) (size int64, from io.ReadCloser,
 
 // copyStore makes a copy for a backup that has its turn.
 func (s *Server) copyStore(cancel <-chan struct{}) (*storeCopy, error) {
-	written := make(chan error, 1)
-	s.Checkpoint(func(err error) { written <- err })
-	select {
-	case err := <-written:
-		if err != nil {
-			return nil, err
-		}
-	case <-cancel:
-		return nil, service.ErrStopped
-	}
-	var e core.Export
-	var have int64 // bytes of the store's pages in use
-	err := s.onLoop(cancel, func() {
-		file := &s.loop.sample.Load().Store.Tree
-		e, have = s.store.Export(), file.FileBytes-int64(file.FreePages)*tree.PageSize
-	})
+	e, size, err := s.exportStore(cancel)
 	if err != nil {
 		return nil, err
 	}
-	if e == nil {
-		return nil, errors.New("there is no checkpoint yet")
-	}
 	defer e.Close()
-	if err := s.backups.checkSpace(have); err != nil {
+	if err := s.backups.checkSpace(size); err != nil {
 		return nil, err
 	}
 	path := fmt.Sprintf("%s%s%d", s.cfg.StoreFile, backupInfix, s.backups.number.Add(1))
-	if err := s.copyOut(e, path, cancel); err != nil {
+	err = kvstore.Copy{Disk: s.storeDisk, Path: path, BeforeChunk: func(bytes int) error {
+		return errors.Join(goneErr(cancel), s.backups.checkSpace(int64(bytes))) // others take space too
+	}}.Build(e)
+	if err != nil {
 		return nil, fmt.Errorf("backup: %w", err)
 	}
 	return openCopy(s.backups, path)
 }
 
-// copyOut builds a store of its own from a checkpoint, without its users: a backup must hold no
-// hashes of tokens.
-func (s *Server) copyOut(e core.Export, path string, cancel <-chan struct{}) error {
-	to, err := kvstore.Open(kvstore.Options{Disk: s.storeDisk, Path: path})
-	if err != nil {
-		return err
-	}
-	manifest, err := kvstore.WithoutUsers(e.Manifest())
-	if err != nil {
-		return err
-	}
-	in, err := to.Import(manifest)
-	if err != nil {
-		return err
-	}
-	if err = s.fill(in, e, cancel); err == nil {
-		err = in.Finish()
+// exportStore writes a checkpoint and opens it. size is about the bytes of a copy.
+func (s *Server) exportStore(cancel <-chan struct{}) (e core.Export, size int64, err error) {
+	written := make(chan error, 1)
+	s.Checkpoint(func(err error) { written <- err })
+	select {
+	case err = <-written:
+	case <-cancel:
+		err = service.ErrStopped
 	}
 	if err != nil {
-		in.Abort()
+		return nil, 0, err
 	}
-	return err
+	var opened core.Export // the loop may set it after a cancel
+	var bytes int64
+	err = s.onLoop(cancel, func() {
+		file := &s.loop.sample.Load().Store.Tree
+		opened, bytes = s.store.Export(), file.FileBytes-int64(file.FreePages)*tree.PageSize
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	if opened == nil {
+		return nil, 0, errors.New("there is no checkpoint yet")
+	}
+	return opened, bytes, nil
 }
 
-// fill gives a copy all that the checkpoint has.
-func (s *Server) fill(in core.Import, e core.Export, cancel <-chan struct{}) error {
-	var last []byte
-	for begin, done := true, false; !done; begin = false {
-		select {
-		case <-cancel:
-			return errors.New("the client has gone")
-		default:
-		}
-		var chunk []byte
-		var err error
-		if chunk, last, done, err = e.Read(last, begin, backupChunk); err != nil {
-			return err
-		}
-		if err := s.backups.checkSpace(int64(len(chunk))); err != nil { // others take some too
-			return err
-		}
-		if err := in.Add(chunk); err != nil {
-			return err
-		}
+// goneErr returns an error once cancel is closed.
+func goneErr(cancel <-chan struct{}) error {
+	select {
+	case <-cancel:
+		return errors.New("the client has gone")
+	default:
+		return nil
 	}
-	return nil
 }
 
 // storeCopy is a backup that is being read.

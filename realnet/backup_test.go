@@ -7,10 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
-	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/service"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -90,25 +87,4 @@ func TestBackup_LeavesNothingBehind(t *testing.T) {
 		}
 		return len(slave.backups.slots) == 0
 	})
-}
-
-func TestBackup_HoldsNoUsers(t *testing.T) {
-	d := simdisk.NewMem(0)
-	store, err := kvstore.Open(kvstore.Options{Disk: d, Path: "node.db"})
-	require.NoError(t, err)
-	require.NoError(t, store.Bind(core.Incarnation{1}))
-	first := command.UpdateAs{User: "root", Update: command.AddUser{Name: "root"}}
-	_, err = store.Apply(1, core.EncodeBatch([][]byte{command.Encode(first)}), false)
-	require.NoError(t, err)
-	require.True(t, !store.Policy().Open() && store.Freeze())
-	for slice := store.NextSlice(true); slice != nil; slice = store.NextSlice(true) {
-		slice.Run()
-		require.NoError(t, store.FinishSlice(slice))
-	}
-	s := &Server{storeDisk: d, backups: newBackups(d)}
-	require.NoError(t, s.copyOut(store.Export(), "copy", nil))
-	backup, err := kvstore.Open(kvstore.Options{Disk: d, Path: "copy"})
-	require.NoError(t, err)
-	require.EqualValues(t, 1, backup.Applied())
-	require.True(t, backup.Policy().Open())
 }

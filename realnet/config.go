@@ -39,6 +39,10 @@ type Config struct {
 	// there; empty: NAME.db in Home.
 	StoreDir  string
 	StoreFile string
+	// HeadDir is the directory of HeadFile, in the same way; empty: there is none. After each piece of it
+	// that is written the node waits HeadThrottling times as long as that took.
+	HeadDir        string
+	HeadThrottling float64
 	// Disk is where log and store live; nil: the operating system's files below these
 	// directories.
 	Disk disk.Disk
@@ -67,17 +71,46 @@ type Config struct {
 	// ReadOnly refuses clients' updates, and answers every read from this node's own
 	// state.
 	ReadOnly bool
+	// MaxValueBytes refuses a client's value of this length or more; 0: command.MaxValueBytes.
+	MaxValueBytes int
+	// Reporting is how often the statistics of clients are logged and begin anew; 0: never.
+	Reporting time.Duration
+
+	// CatchUpOnly opens no port for clients and operators; the node never leads and asks for no vote.
+	CatchUpOnly bool
+	OnlyPeer    string // the only node that it speaks to; empty: all
 
 	TLS       TLS
 	Functions command.Functions // user functions; a name means the same on every node
 	Limits    guard.Limits
 	Log       *slog.Logger // nil: discarded
+	// LogComponents adds the attribute LogComponent to the lines of those parts that Arakoon gives
+	// levels of their own.
+	LogComponents bool
 
 	// ClientListener, PeerListener and AdminListener are used instead of listening
 	// on the node's own addresses; the Server closes them.
 	ClientListener net.Listener
 	PeerListener   net.Listener
 	AdminListener  net.Listener
+}
+
+// LogComponent is the key of the attribute that names a part of the node; the others are its values.
+const (
+	LogComponent = "component"
+	LogClients   = "client_protocol"
+	LogPaxos     = "paxos"
+	LogPeers     = "tcp_messaging"
+	LogTLog      = "tlog_map"
+	LogServer    = "server" // the admin port
+)
+
+// logOf returns the log of a part of the node.
+func (c *Config) logOf(component string) *slog.Logger {
+	if !c.LogComponents {
+		return c.Log
+	}
+	return c.Log.With(LogComponent, component)
 }
 
 // DefaultStoreCache is how much memory the pages of a store get, in bytes.
@@ -167,7 +200,7 @@ func (c *Config) self() int { return c.Nodes.Index(c.Name) }
 // coreConfig derives the core's configuration.
 func (c *Config) coreConfig(seed uint64) core.Config {
 	cc := core.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Self: core.Seat(c.self()), LeasePeriod: c.LeasePeriod,
-		Alpha: core.DefaultAlpha, Seed: seed, BootstrapWithout: c.BootstrapWithout, Rule: c.Rule, StableFor: c.StableFor}
+		Alpha: core.DefaultAlpha, Seed: seed, BootstrapWithout: c.BootstrapWithout, Rule: c.Rule, StableFor: c.StableFor, CatchUpOnly: c.CatchUpOnly}
 	for i, n := range c.Nodes {
 		if n.Name == c.Master {
 			cc.Masters = cc.Masters.With(core.Seat(i))

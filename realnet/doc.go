@@ -51,7 +51,7 @@
 //	config, server, listen        the configuration; start and stop
 //	protection, protectionlog     TLS on the ports; what the node says of certificates and users
 //	mailbox, loop, workers        the way of every input
-//	backend, orders, backup       what packages service and admin ask of the node
+//	backend, orders, backup, head what packages service and admin ask of the node
 //	disks, splitdisk, resources   directories, disk space and memory
 //	lag, hanging, jobmeter        how a slow node or a slow job is noticed
 //	planted                       switches for planted bugs, in test builds only

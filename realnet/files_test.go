@@ -12,6 +12,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
@@ -135,7 +136,7 @@ func TestBackup_LeavesNothingWhenItFails(t *testing.T) {
 	var e core.Export
 	require.NoError(t, s.onLoop(nil, func() { e = s.store.Export() }))
 	defer e.Close()
-	require.ErrorIs(t, s.copyOut(firstEntry{e}, "copy", nil), core.ErrSnapshot)
+	require.ErrorIs(t, kvstore.Copy{Disk: s.storeDisk, Path: "copy"}.Build(firstEntry{e}), core.ErrSnapshot)
 	left, err := filepath.Glob(filepath.Join(tr.configs[0].Home, "copy*"))
 	require.NoError(t, err)
 	require.Empty(t, left)

@@ -26,6 +26,9 @@ func (s *Server) listen() (*listeners, error) {
 		{"messaging", s.cfg.PeerListener, n.ListenAddresses(n.MessagingPort), &ls.peer},
 		{"admin", s.cfg.AdminListener, n.AdminListenAddresses(), &ls.admin},
 	} {
+		if s.cfg.CatchUpOnly && port.to != &ls.peer {
+			continue
+		}
 		if port.given != nil {
 			*port.to = []net.Listener{port.given}
 			continue

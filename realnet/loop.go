@@ -40,13 +40,14 @@ type loop struct {
 
 	leadingSince core.Time // since when the Replica leads; Never: it didn't at the end of the last turn
 
-	published atomic.Pointer[replica.Status]
-	statusAt  core.Time
-	lag       lagTracker
-	behind    atomic.Bool // a copy of lag.behind for other goroutines
-	firstGoal firstGoal
-	starting  atomic.Bool  // firstGoal is not reached
-	lastTurn  atomic.Int64 // when the loop turned last, for /livez
+	published       atomic.Pointer[replica.Status]
+	statusAt        core.Time
+	publishedMaster core.Seat
+	lag             lagTracker
+	behind          atomic.Bool // a copy of lag.behind for other goroutines
+	firstGoal       firstGoal
+	starting        atomic.Bool  // firstGoal is not reached
+	lastTurn        atomic.Int64 // when the loop turned last, for /livez
 
 	store    *kvstore.Store        // nil: it is not sampled
 	running  [replica.JobKinds]int // jobs that the workers have not yet returned
@@ -202,11 +203,11 @@ func (l *loop) finishLastJobs() {
 	l.finishJobs(&in, core.Time(l.lastTurn.Load()))
 }
 
-// publishIfDue publishes a status at most every statusEvery, and returns when the
-// loop has to turn at the latest: at wake, or when what it has not published is due.
+// publishIfDue publishes a status at most every statusEvery, but at once if there is another master. It
+// returns when the loop has to turn at the latest: at wake, or when what it has not published is due.
 func (l *loop) publishIfDue(now, wake core.Time) core.Time {
 	due := l.statusAt.Add(statusEvery)
-	if now < due {
+	if now < due && l.r.Master() == l.publishedMaster {
 		return min(wake, due)
 	}
 	l.publish(now)
@@ -223,7 +224,7 @@ func (l *loop) publish(now core.Time) {
 	l.behind.Store(l.lag.behind)
 	l.starting.Store(!l.firstGoal.reached(&st))
 	admin.LogChanges(l.log, l.published.Swap(&st), &st)
-	l.statusAt = now
+	l.statusAt, l.publishedMaster = now, l.r.Master()
 }
 
 // sampleStore publishes the store's statistics. It must not race with a job that changes them, so it

@@ -124,6 +124,17 @@ func (m *mailbox) putTask(f func(*replica.Replica, core.Time)) error {
 	return nil
 }
 
+// putOwedTask queues the end of what an earlier task began. It isn't refused for a full mailbox: there
+// are no more of them than of those tasks.
+func (m *mailbox) putOwedTask(f func(*replica.Replica, core.Time)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.closed {
+		m.in.tasks = append(m.in.tasks, f)
+		m.signal()
+	}
+}
+
 // stop asks the loop to end; what comes later is refused.
 func (m *mailbox) stop() {
 	m.mu.Lock()

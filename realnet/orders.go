@@ -2,10 +2,12 @@ package realnet
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
@@ -74,9 +76,35 @@ func (s *Server) ChangeMembers(o core.Order, done func(error)) {
 	s.order(done, func(r *replica.Replica, now core.Time, tag any) { r.ChangeMembers(now, o, tag) })
 }
 
+// Welcome lets in those of the nodes that the Config doesn't list, as if it listed them as learners: a
+// script may add a node to the file and start it at once. It replaces what an earlier call has said.
+func (s *Server) Welcome(nodes peer.Nodes) error {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n peer.Node) bool { return s.cfg.Nodes.Find(n.Name) != nil })
+	return s.mail.putTask(func(r *replica.Replica, now core.Time) {
+		for _, n := range nodes {
+			r.Meet(now, n.Name)
+		}
+		s.peers.SetNewcomers(nodes)
+		s.loop.setPeers(r.Peers())
+	})
+}
+
 // Checkpoint writes what is applied to the store's pages.
 func (s *Server) Checkpoint(done func(error)) {
 	s.order(done, func(r *replica.Replica, _ core.Time, tag any) { r.Checkpoint(tag) })
+}
+
+// Shrink writes a checkpoint, and gives the free space in the store's file back.
+func (s *Server) Shrink(done func(error)) {
+	s.order(done, func(r *replica.Replica, _ core.Time, tag any) { r.Shrink(tag) })
+}
+
+// BeginMaintenance keeps a preferred node from taking mastership back until end is called.
+func (s *Server) BeginMaintenance() (end func()) {
+	if s.mail.putTask(func(r *replica.Replica, now core.Time) { r.Maintenance(now, true) }) != nil {
+		return func() {}
+	}
+	return func() { s.mail.putOwedTask(func(r *replica.Replica, now core.Time) { r.Maintenance(now, false) }) }
 }
 
 // Collapse writes two checkpoints, and then removes all but keep files of the log, unless they are

@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
@@ -41,7 +43,8 @@ type Server struct {
 	storeDisk disk.Disk
 	storeLock disk.Unlocker // nil: the log has it
 	backups   *backups
-	endLog    func() // writes the last lines
+	headTurn  chan struct{} // holds a value while head.db is written
+	endLog    func()        // writes the last lines
 
 	clientAddrs, peerAddrs []net.Addr
 
@@ -57,7 +60,7 @@ func Start(cfg Config) (*Server, error) {
 	if err := cfg.prepare(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, done: make(chan struct{}), mail: newMailbox(cfg.Limits)}
+	s := &Server{cfg: cfg, done: make(chan struct{}), mail: newMailbox(cfg.Limits), headTurn: make(chan struct{}, 1)}
 	var err error
 	if s.protection, err = openProtection(&s.cfg); err != nil {
 		return nil, err
@@ -82,18 +85,25 @@ func (s *Server) open() (err error) {
 	if s.storeDisk, s.storeLock, err = s.cfg.openStoreDisk(); err != nil {
 		return err
 	}
-	if s.store, err = s.openStore(); err == nil {
+	fromHead, err := s.prepareStore()
+	if err == nil {
+		s.store, err = s.openStore()
+	}
+	if err == nil {
 		if s.cfg.storeSharesLogDir() {
 			s.unlock() // for the log to take
 		}
 		s.replica, err = s.openReplica()
+	}
+	if err != nil && fromHead && !errors.Is(err, disk.ErrLocked) { // else another process has the store by now
+		err = s.undoStoreFromHead(err)
 	}
 	if err != nil {
 		s.unlock()
 		return err
 	}
 	for _, line := range s.replica.Recovery() {
-		s.cfg.Log.Info("log opened", "node", s.cfg.Name, "found", line)
+		s.cfg.logOf(LogTLog).Info("log opened", "node", s.cfg.Name, "found", line)
 	}
 	return nil
 }
@@ -160,7 +170,7 @@ func (s *Server) start(ls *listeners) {
 	s.clientAddrs, s.peerAddrs = addrsOf(ls.client), addrsOf(ls.peer)
 	s.protection.wrap(ls)
 	s.workers = startWorkers(s.mail.putFinished)
-	s.loop = newLoop(s.replica, s.mail, s.workers, machine.BootClock, s.cfg.Log)
+	s.loop = newLoop(s.replica, s.mail, s.workers, machine.BootClock, s.cfg.logOf(LogPaxos))
 	s.loop.store, s.loop.answer = s.store, deliverAnswers
 	s.startPeers(ls.peer)
 	s.startServices(ls)
@@ -178,11 +188,19 @@ func (s *Server) start(ls *listeners) {
 func (s *Server) startPeers(listeners []net.Listener) {
 	c := &s.cfg
 	cfg := &peer.Config{ClusterID: c.ClusterID, Name: c.Name, Nodes: c.Nodes, LeasePeriod: c.LeasePeriod,
-		Dialer: s.protection.peerDialer(), Limits: c.Limits, Log: c.Log}
+		Dialer: s.protection.peerDialer(), Limits: c.Limits, Log: c.logOf(LogPeers)}
 	s.peers = peer.NewTransport(cfg, s.Status().Incarnation, listeners, s.mail.putMessages, s.loop.meet)
 	s.peers.SetDirectory(s.loop.directory)
 	s.peers.Start()
 	s.loop.setVersion, s.loop.setDirectory, s.loop.send = s.peers.SetVersion, s.peers.SetDirectory, s.peers.Send
+	if c.OnlyPeer != "" {
+		s.loop.send = s.sendToOnlyPeer
+	}
+}
+
+// sendToOnlyPeer drops what is for other nodes than Config.OnlyPeer. It runs on the loop's goroutine.
+func (s *Server) sendToOnlyPeer(all []core.Envelope) {
+	s.peers.Send(slices.DeleteFunc(slices.Clone(all), func(e core.Envelope) bool { return s.loop.directory.Seats[e.To].Name != s.cfg.OnlyPeer }))
 }
 
 // startServices serves the client port and the admin port. Both servers exist before either
@@ -191,10 +209,11 @@ func (s *Server) startServices(ls *listeners) {
 	c := &s.cfg
 	audit := guard.NewAudit(c.Log)
 	s.service = service.New(service.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly,
-		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.Log, Audit: audit,
+		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
+		MaxValueBytes: c.MaxValueBytes, Reporting: c.Reporting,
 		Singleton: s.singleton, Members: func() client.Membership { return s.admin.Membership() }}, s, ls.client)
 	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Name: c.Name, Release: c.Release,
-		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleTurn, Limits: c.Limits, Log: c.Log,
+		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleTurn, Limits: c.Limits, Log: c.logOf(LogServer),
 		LeasePeriod: c.LeasePeriod, Dialer: s.protection.clientDialer(),
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, Audit: audit}, s, s.peers, s.service)
 	s.loop.flushed = s.service.Published

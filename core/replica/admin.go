@@ -13,6 +13,9 @@ type adminOrders struct {
 	handOvers   []*handOver            // to be tried again
 	checkpoints []checkpointWait
 	collapse    *collapse
+	drops       []drop
+	shrinks     []shrink
+	maintenance int // pieces of maintenance that have begun and not ended
 }
 
 // checkpointWait is a request for a checkpoint of what is applied now.
@@ -20,6 +23,7 @@ type checkpointWait struct {
 	tag      any
 	instance core.Instance // the newest checkpoint must reach this
 	both     bool          // the older checkpoint must reach it too, so that the log below can be removed
+	shrink   bool          // the store's file is to shrink afterwards
 	forSpace bool          // requested by checkpointForSpace, not by an operator
 }
 
@@ -100,6 +104,17 @@ func (r *Replica) Checkpoint(tag any) {
 	r.orders.checkpoints = append(r.orders.checkpoints, checkpointWait{tag: tag, instance: r.applier.applied})
 }
 
+// Maintenance tells the node that a piece of an operator's work on its files begins, or has ended.
+// A preferred node takes mastership back only when none is left.
+func (r *Replica) Maintenance(now core.Time, begins bool) {
+	if begins {
+		r.orders.maintenance++
+	} else {
+		r.orders.maintenance--
+	}
+	r.step(now, core.Maintenance{Running: r.orders.maintenance > 0})
+}
+
 // Collapse shortens the log to leave files, but keeps what is still needed. It writes two
 // checkpoints, then removes the files one by one, and reports each as a step of Progress. An
 // order that arrives during a collapse joins it.
@@ -138,6 +153,8 @@ func (r *Replica) tickAdmin(now core.Time) {
 		case newest < w.instance || w.both && (older < w.instance || !r.checkpointer.written):
 			left = append(left, w)
 		case w.forSpace: // upkeep removes what may go now
+		case w.shrink:
+			r.beginShrinking(now, w.tag)
 		case w.both:
 			r.beginRemoving(now)
 		default:

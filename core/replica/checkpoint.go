@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -44,6 +45,38 @@ type checkpointer struct {
 func (c *checkpointer) init(sm StateMachine, now core.Time) {
 	c.nextSliceAt, c.restUntil, c.dirtySince, c.startedAt, c.mayHaveWork = now, now.Add(maxRest), core.Never, core.Never, true
 	c.newest, _ = sm.Checkpoints()
+}
+
+// shrink is an order that waits for the store's file to shrink.
+type shrink struct {
+	tag         any
+	checkpoints int // finished since; they use the free pages again
+}
+
+// maxShrinkCheckpoints ends a shrink under load, where there may always be more to move.
+const maxShrinkCheckpoints = 3
+
+// Shrink writes a checkpoint, and then lets the store give its free pages back without a rest. Its
+// Answer comes when the store has no more to do.
+func (r *Replica) Shrink(tag any) {
+	r.orders.checkpoints = append(r.orders.checkpoints, checkpointWait{tag: tag, instance: r.applier.applied, shrink: true})
+}
+
+func (r *Replica) beginShrinking(now core.Time, tag any) {
+	r.orders.shrinks = append(r.orders.shrinks, shrink{tag: tag})
+	r.sm.Shrink()
+	r.checkpointer.mayHaveWork = true
+	r.checkpointer.endRest(now)
+}
+
+// endShrinks answers the orders that have seen at least so many checkpoints.
+func (r *Replica) endShrinks(checkpoints int) {
+	r.orders.shrinks = slices.DeleteFunc(r.orders.shrinks, func(s shrink) bool {
+		if s.checkpoints >= checkpoints {
+			r.answer(Answer{Tag: s.tag})
+		}
+		return s.checkpoints >= checkpoints
+	})
 }
 
 // endRest lets upkeep of the store's file begin at once, because the space that it frees is
@@ -129,6 +162,8 @@ func (r *Replica) startSlice(now core.Time) {
 		c.mayHaveWork = c.immutable != 0
 		if c.mayHaveWork { // the checkpoint waits for the log; finishSync reschedules it
 			c.nextSliceAt = core.Never
+		} else {
+			r.endShrinks(0)
 		}
 		return
 	}
@@ -178,7 +213,11 @@ func (r *Replica) paceSlices(now core.Time) {
 		if r.space.short {
 			r.upkeep.dueAt = now
 		}
-		if r.space.low {
+		for k := range r.orders.shrinks {
+			r.orders.shrinks[k].checkpoints++
+		}
+		r.endShrinks(maxShrinkCheckpoints)
+		if r.space.low || len(r.orders.shrinks) > 0 {
 			c.restUntil = now
 		}
 		r.space.checkAt = now // the checkpoint has changed both the needed and the free space

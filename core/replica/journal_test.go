@@ -150,6 +150,7 @@ func (j *journal) Full() bool             { return j.freeze > 0 && j.active >= 2
 func (j *journal) Dirty() bool            { return j.dirty }
 func (j *journal) Need() int64            { return j.needs + int64(len(j.Updates)) }
 func (j *journal) Free() (uint64, error)  { return j.d.Free() }
+func (j *journal) Shrink()                { j.chores += 3 }
 func (j *journal) Installed() bool        { return j.newest().From }
 
 func (j *journal) Immutable() core.Instance {

@@ -63,6 +63,12 @@ type Status struct {
 // Counters count since the start: elections won, batches and updates proposed, syncs of the log.
 type Counters struct{ Elections, Batches, Syncs, Updates uint64 }
 
+// NodeInstance is the last instance that a node was heard to hold.
+type NodeInstance struct {
+	Name     string
+	Instance core.Instance
+}
+
 // VoterStatus is what a node knows of the vote of one of the voters.
 type VoterStatus struct {
 	Name string
@@ -101,6 +107,17 @@ func (r *Replica) Status(now core.Time) Status {
 		s.Refused[reason] = count
 	}
 	return s
+}
+
+// lastHeard lists how far the nodes are. A member that a master hasn't heard of is listed with 0,
+// so that its lag shows.
+func (r *Replica) lastHeard() (all []NodeInstance) {
+	for seat, p := range r.node.Peers() {
+		if i := r.node.LastHeard(core.Seat(seat)); i > 0 || p.Member && r.Leads() || core.Seat(seat) == r.cfg.Core.Self {
+			all = append(all, NodeInstance{p.Name, i})
+		}
+	}
+	return all
 }
 
 // stateStatus fills in the fields about store, log and disk.
@@ -143,15 +160,16 @@ func (r *Replica) waitingFor() string {
 	case r.node.Role() == core.RoleBlank && r.cfg.Core.ClusterIncarnation != "":
 		return "this node's log directory is empty, though cluster_incarnation says that the cluster exists: look whether its disk is mounted. It joins as soon as a member that its file lists is up (arakoon member ls -o ini prints the present file); a new member after arakoon member add"
 	case r.node.LacksLog():
-		return "this node has a store and an empty log directory: look whether that disk is mounted. It joins as soon as a node of the store's cluster is up; to found a new one, move the store away"
+		return "this node has a store and an empty log directory: look whether that disk is mounted. It joins as soon as a node of the store's cluster is up; to found a new one, move the store away, and head.db if there is one"
 	case r.node.Role() == core.RoleBlank && missing != "":
-		return "first boot: waiting to hear from " + missing
+		return "first boot: waiting to hear from " + missing + ". To begin without, start the other nodes with --bootstrap-without " +
+			strings.Join(r.node.Missing(), ",") + ", if they are a majority; a voter that comes later gets its vote by itself"
 	case r.node.Role() == core.RoleBlank:
 		return "first boot: waiting for the first voter to found the cluster"
 	case r.node.Vote() == core.VoteNewDisk:
 		return "this directory is not the voter's (a wiped or new disk): the node learns, and then votes again by itself if a majority of the voters is left"
 	case missing != "":
-		return "first boot: waiting for the word of " + missing
+		return "first boot: waiting for the word of " + missing + ". If that is lost, start this node with --bootstrap-without " + strings.Join(r.node.Missing(), ",")
 	case r.node.Master() == core.NoSeat && r.node.Refused()[core.RefusedHistory] > 0:
 		return "some node has the directories of another history of this cluster, such as one before it was made anew: these don't work together"
 	case awaited != "":
@@ -164,7 +182,7 @@ func (r *Replica) waitingFor() string {
 }
 
 // ProtocolStatus is what the node knows of the cluster's rules and of the others'
-// digests.
+// progress and digests.
 type ProtocolStatus struct {
 	Rule        core.Rule
 	Datacentres []string // of the voters
@@ -173,8 +191,10 @@ type ProtocolStatus struct {
 	// cluster was founded with it). Speaks is the newest version that this node supports.
 	Version, Speaks byte
 	Since           core.Instance
-	Functions       []string // this node's user functions
-	Awaited         []string // datacentres whose votes are missing for a value that a majority has accepted
+	Functions       []string       // this node's user functions
+	Awaited         []string       // datacentres whose votes are missing for a value that a majority has accepted
+	ProgressUntil   core.Time      // before this time an update can be expected to be chosen
+	LastHeard       []NodeInstance // how far the nodes are: all members on a master, else those heard of
 	// Differences lists where the configuration file disagrees with the cluster, one sentence
 	// each.
 	Differences []string
@@ -190,6 +210,7 @@ func (r *Replica) protocolStatus() ProtocolStatus {
 	n := r.node
 	s := ProtocolStatus{Rule: n.Rule(), Setting: n.Setting(), Awaited: n.Awaited(), Differences: n.Differences(), Divergence: n.Divergence()}
 	s.Speaks, s.Functions = n.Speaks(), r.sm.Functions()
+	s.ProgressUntil, s.LastHeard = n.ProgressUntil(), r.lastHeard()
 	s.Version, s.Since = n.Version()
 	s.Datacentres = n.Membership().Datacentres()
 	s.ChainsCompared, s.DigestsCompared = n.Compared()

@@ -58,8 +58,12 @@ func (r *Replica) logNeededFrom(now core.Time) core.Instance {
 	if keep == 0 || r.space.low || r.log.Stats().Bytes > r.cfg.Retention.Bytes+feedHoldBytes {
 		return keep
 	}
+	hold := r.cfg.FeedHold
+	if r.orders.collapse != nil { // a peer that has stopped asking doesn't keep what an operator wants gone
+		hold = min(hold, r.cfg.Core.LeasePeriod/2)
+	}
 	for _, f := range r.upkeep.fed {
-		if f.from != 0 && now < f.sentAt.Add(r.cfg.FeedHold) {
+		if f.from != 0 && now < f.sentAt.Add(hold) {
 			keep = min(keep, f.from)
 		}
 	}

@@ -560,3 +560,37 @@ func TestReplica_AFollowerRemembersHowLongChangesHaveWaited(t *testing.T) {
 	r.proposeFreeze(since.Add(DefaultCheckpointPeriod))
 	require.Equal(t, since, r.checkpointer.dirtySince)
 }
+
+func TestReplica_DropMasterIsAnsweredWhenTheNextMasterServes(t *testing.T) {
+	b := newBench(t, 3, func(b *bench) { b.configure = func(_ int, c *Config) { c.Core.Preferred = 0b001 } })
+	b.until("the preferred node leads", func() bool { return b.master() == 0 })
+	b.pass(time.Second)
+	b.nodes[0].DropMaster(b.now, "drop")
+	b.until("the answer", func() bool { _, ok := b.answers["drop"]; return ok })
+	require.Positive(t, b.master(), "another node serves")
+	b.until("the preferred node is back", func() bool { return b.master() == 0 })
+}
+
+func TestReplica_TheMasterKnowsHowFarAllNodesAre(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	b.pass(time.Second)
+	gone, before := (m+1)%3, b.status(m).Commit
+	b.kill(gone)
+	b.write(m, 0, 5)
+	for k, heard := range b.status(m).Protocol.LastHeard {
+		require.Equal(t, map[bool]core.Instance{true: before, false: before + 5}[k == gone], heard.Instance, heard.Name)
+	}
+	require.Len(t, b.status(m).Protocol.LastHeard, 3)
+}
+
+func TestReplica_AShrinkIsAnsweredWhenTheStoreHasNoMoreToDo(t *testing.T) {
+	b := newBench(t, 1)
+	b.write(b.elect(), 0, 3)
+	began := b.now
+	b.nodes[0].Shrink("shrink")
+	b.until("the answer", func() bool { _, ok := b.answers["shrink"]; return ok })
+	require.Zero(t, b.sms[0].chores)
+	require.EqualValues(t, 4, b.status(0).Slices, "the checkpoint, and what the store had to move")
+	require.Less(t, b.now.Sub(began), time.Second, "without a rest")
+}

@@ -2,7 +2,10 @@ package tlog
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
@@ -36,3 +39,76 @@ func (l *Log) inspect() (*Opened, error) {
 	opened.Restored.Entries, err = l.entriesAbove(opened.Restored.Commit)
 	return opened, err
 }
+
+// Exists reports whether dir has anything of a log.
+func Exists(d disk.Disk, dir string) (bool, error) {
+	names, err := d.List(dir)
+	return slices.ContainsFunc(names, func(name string) bool {
+		_, _, segment := segmentNumber(name)
+		return segment || name == idName
+	}), err
+}
+
+// ReadFile calls visit with the entries of one segment's file, in the order in which they were
+// written, chosen or not. It takes no lock and changes nothing. If some are lost it goes on, and
+// returns ErrDamaged.
+func ReadFile(d disk.Disk, dir, name string, visit func(core.Entry) error) error {
+	number, _, ok := segmentNumber(name)
+	if !ok {
+		return fmt.Errorf("tlog: %s isn't named as a file of a log is: NNN.tlog or NNN.tlx", name)
+	}
+	f, err := openSegmentFile(d, dir, number)
+	if err != nil {
+		return err
+	}
+	defer closeQuietly(f)
+	pg, err := newPager(f, new(window))
+	if err != nil {
+		return err
+	}
+	head, err := readSegmentHeader(f)
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	v := &entryVisitor{visit: visit}
+	if err := walk(pg, head, successorOf(d, dir, head.number), v); err != nil || !v.damaged {
+		return err
+	}
+	return fmt.Errorf("%w: entries of %s are lost", ErrDamaged, name)
+}
+
+// entryVisitor passes intact entries on.
+type entryVisitor struct {
+	visit   func(core.Entry) error
+	damaged bool
+}
+
+// onBatch implements visitor.
+func (v *entryVisitor) onBatch(s *scanner, f region, bad []int, _ bool) error {
+	v.damaged = v.damaged || len(bad) > 0
+	for i, e := range f.head.table {
+		if e.kind != core.RecordAccepted || slices.Contains(bad, i) {
+			continue
+		}
+		value, err := s.body(f, i)
+		if err == nil {
+			err = v.visit(core.Entry{Instance: e.instance, Ballot: e.ballot, Value: value})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// onUnreadable implements visitor.
+func (v *entryVisitor) onUnreadable(number uint64, _ []tableEntry) error { return v.onLost(number) }
+
+// onLost implements visitor.
+func (v *entryVisitor) onLost(uint64) error {
+	v.damaged = true
+	return nil
+}
+
+// onTorn implements visitor.
+func (*entryVisitor) onTorn(uint64, int64) error { return nil }

@@ -34,6 +34,7 @@ type Tree struct {
 	size        int64 // of the file
 	vacuumPages uint64
 	spaceLow    bool // the disk is nearly full, so vacuum begins earlier
+	shrinking   bool // see Shrink
 	slicePages  int  // pages written by one slice
 
 	current  atomic.Pointer[Root]
@@ -205,7 +206,11 @@ func (t *Tree) BeginUpkeep() *Checkpoint {
 	c := t.begin(t.Meta())
 	if t.needsVacuum() {
 		used := uint64(t.freeList.allocator.end) - t.freeList.allocator.availPages - t.freeList.allocator.pendingPages
-		c.merge.mover = &mover{tailStart: uint32(used + used/16 + t.vacuumPages/16), budget: moveBudget, startKey: t.vacuumResumeKey}
+		slack := used/16 + t.vacuumPages/16
+		if t.shrinking {
+			slack = used / shrinkDivisor / 2
+		}
+		c.merge.mover = &mover{tailStart: uint32(used + slack), budget: moveBudget, startKey: t.vacuumResumeKey}
 	}
 	return c
 }
@@ -214,9 +219,22 @@ func (t *Tree) BeginUpkeep() *Checkpoint {
 // Vacuum then begins when that fraction of the file is free, instead of a quarter.
 const lowSpaceDivisor = 8
 
+// After Shrink a vacuum goes on while more than shrinkPages, and more than the file's size divided
+// by shrinkDivisor, are free.
+const (
+	shrinkPages   = 8
+	shrinkDivisor = 32
+)
+
+// Shrink lowers the threshold of vacuum until the next checkpoint with changes has finished. Owner only.
+func (t *Tree) Shrink() { t.shrinking, t.idleUpkeeps, t.vacuumPasses = true, 0, 0 }
+
 // needsVacuum reports whether enough of the file is free to be worth shrinking it.
 func (t *Tree) needsVacuum() bool {
 	free := t.freeList.allocator.availPages + t.freeList.allocator.pendingPages
+	if t.shrinking {
+		return free > max(shrinkPages, uint64(t.freeList.allocator.end)/shrinkDivisor)
+	}
 	part := uint64(4)
 	if t.spaceLow {
 		part = lowSpaceDivisor
@@ -291,7 +309,7 @@ func (t *Tree) trackVacuumProgress(c *Checkpoint) {
 	t.shortest = fileLength{min(t.shortest.pages, now.pages), min(t.shortest.bytes, now.bytes)}
 	switch {
 	case c.hasChanges:
-		t.idleUpkeeps, t.vacuumPasses, t.shortest = 0, 0, now
+		t.idleUpkeeps, t.vacuumPasses, t.shortest, t.shrinking = 0, 0, now, false
 	case shorter:
 		t.idleUpkeeps, t.vacuumPasses = 0, 0
 	case c.freedPages > 0 || further:

@@ -16,7 +16,7 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 		was = &replica.Status{}
 	}
 	if was.Waiting != is.Waiting && is.Waiting != "" {
-		log.Info("waiting", "node", is.Name, "reason", is.Waiting)
+		log.Warn("waiting", "node", is.Name, "reason", is.Waiting)
 	}
 	logVotes(log, was, is)
 	logMembers(log, was, is)

@@ -352,6 +352,9 @@ func statistic(f wire.Field) Statistic {
 	if f.Type == wire.FieldInt32 || f.Type == wire.FieldInt64 {
 		s.Value = float64(f.Int)
 	}
+	if f.Type == wire.FieldList {
+		s.List = []Statistic{} // an empty list is no figure
+	}
 	for _, e := range f.List {
 		s.List = append(s.List, statistic(e))
 	}

@@ -17,7 +17,8 @@ type Config struct {
 	LeasePeriod        time.Duration
 	TLogMaxEntries     int    // 0: no such rule
 	TLogMaxSize        int64  // bytes; 0: the server's default
-	Nodes              []Node // the voters in the order of the file, then the learners
+	Nodes              []Node // those of cluster in its order, then the other learners
+	MaxValueBytes      int    // a value of this length or more is refused; 0: the server's default
 
 	TLS TLS
 
@@ -47,13 +48,17 @@ type Node struct {
 	AdminPort       int    // 0: no admin listener
 	AdminIP         string // "": 127.0.0.1
 	Home            string
-	TLogDir         string // never empty
-	TLXDir          string // of compressed segments; never empty
-	HeadDir         string // of a witness's tree; never empty
-	LogDir          string // never empty
+	TLogDir         string  // never empty
+	TLXDir          string  // of compressed segments; never empty
+	HeadDir         string  // of head.db; never empty
+	HeadThrottling  float64 // pause per time worked, while head.db is written
+	LogDir          string  // never empty
 	LogSinks        []Sink
 	LogLevel        slog.Level
-	TLSCert, TLSKey string // "": the node speaks clear text
+	LogLevels       map[string]slog.Level // of the components that have their own
+	CrashLogs       []string              // paths, to which .debug.TIME is added; never empty
+	Reporting       time.Duration         // period of the statistics
+	TLSCert, TLSKey string                // "": the node speaks clear text
 	Learner         bool
 	Witness         bool
 	Datacentre      string

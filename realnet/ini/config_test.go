@@ -109,7 +109,6 @@ func TestLoadRefusesWhatArakoonRefuses(t *testing.T) {
 		{"bad bool", global + a + b + "learner = yes", "learner = yes: neither true nor false", ExitSyntax},
 		{"bad bool without effect", global + a + b + "laggy = yes", "laggy = yes: neither true nor false", ExitSyntax},
 		{"bad float without effect", global + a + b + "collapse_slowdown = slow", "not a number", ExitSyntax},
-		{"voter and learner", global + a + b + "learner = true", "node b is a learner and in cluster", ExitConfig},
 		{"lease", global + "lease_period = 0\n" + a + b, "lease_period = 0: allowed are 1 to 3600", ExitConfig},
 		{"lease with a unit", global + "lease_period = 500ms\n" + a + b, "lease_period = 500ms: it is a number of seconds", ExitConfig},
 		{"comment behind a list", strings.Replace(global, "a, b", "a, b # mine", 1) + a + b, `cluster: "#" belongs to the list, not to a comment; put the comment on a line of its own`, ExitSyntax},

@@ -185,6 +185,21 @@ func (l *loader) duration(s *Section, key string, low, high time.Duration) time.
 	return d
 }
 
+// factor reads a number from 0 to 1000; 0 if it is absent.
+func (l *loader) factor(s *Section, key string) float64 {
+	e, ok := s.Lookup(key)
+	if !ok {
+		return 0
+	}
+	f, _, err := parseFloat(e.Value)
+	if err != nil {
+		l.fail(e.Line, ExitSyntax, fmt.Sprintf("%s = %.40s: %v", key, e.Value, err), "write a number")
+	} else if f < 0 || f > 1000 {
+		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %v: allowed are 0 to 1000", key, f), "correct the number")
+	}
+	return f
+}
+
 func (l *loader) bool(s *Section, key string) bool {
 	e, ok := s.Lookup(key)
 	if !ok {

@@ -1,6 +1,7 @@
 package ini
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -22,6 +23,7 @@ func (l *loader) serverConfig() (*Config, error) {
 	l.timing(cfg, global)
 	cfg.TLogMaxEntries = int(l.int(global, "tlog_max_entries", 1, 1<<31-1))
 	cfg.TLogMaxSize = l.int(global, "tlog_max_size", 1, 1<<40)
+	cfg.MaxValueBytes = l.maxValueBytes(global)
 	l.store(cfg, global)
 	for i := range cfg.Nodes {
 		l.node(&cfg.Nodes[i], global)
@@ -84,7 +86,7 @@ func (l *loader) global() (*Config, *Section) {
 		case cfg.Node(name) != nil:
 			l.fail(l.line(global, "cluster"), ExitConfig, fmt.Sprintf("node %s is listed twice", name), "remove one")
 		default:
-			cfg.Nodes = append(cfg.Nodes, Node{Name: name, Line: s.Line})
+			cfg.Nodes = append(cfg.Nodes, Node{Name: name, Line: s.Line, Learner: l.bool(s, "learner")})
 		}
 	}
 	for _, s := range l.file.Sections {
@@ -96,6 +98,17 @@ func (l *loader) global() (*Config, *Section) {
 		l.fail(l.line(global, "cluster"), ExitConfig, fmt.Sprintf("%d nodes; at most %d are allowed", len(cfg.Nodes), core.MaxSeats), "remove some")
 	}
 	return cfg, global
+}
+
+// maxValueBytes reads the limit of a value. Every node must be able to apply what another one has
+// let in, so a file can only lower it.
+func (l *loader) maxValueBytes(global *Section) int {
+	const key, builtIn = "__tainted_max_value_size", 8 << 20
+	size := l.int(global, key, 1, 1<<62)
+	if size > builtIn {
+		l.warn(l.line(global, key), "%s = %d: %d counts, for the limit can only be lowered; a sequence may hold larger values", key, size, builtIn)
+	}
+	return int(min(size, builtIn))
 }
 
 // timing reads the lease.
@@ -154,20 +167,36 @@ func (l *loader) node(n *Node, global *Section) {
 	l.dirs(n, s)
 	l.nodeStore(n, s, global)
 	n.Witness = l.bool(s, "witness")
-	level := l.string(s, "log_level")
-	if level == "" {
+	if l.string(s, "log_level") == "" {
 		l.missing(s, "log_level")
 	}
-	n.LogLevel = l.level(s, level)
+	n.LogLevel = l.level(s, "log_level")
 	l.sinks(n, s)
-	if !n.Learner && l.bool(s, "learner") {
-		l.fail(l.line(s, "learner"), ExitConfig, fmt.Sprintf("node %s is a learner and in cluster", n.Name),
-			"remove it from cluster in [global], or the learner = true")
+	l.componentLevels(n, s)
+	if n.CrashLogs = l.list(s, "crash_log_sinks"); len(n.CrashLogs) == 0 {
+		n.CrashLogs = []string{filepath.Join(n.LogDir, n.Name)}
+	}
+	n.Reporting = time.Duration(cmp.Or(l.int(s, "reporting", 1, 1<<31-1), 300)) * time.Second
+	n.HeadThrottling = l.factor(s, "head_copy_throttling")
+}
+
+// componentLevels reads the section that log_config names.
+func (l *loader) componentLevels(n *Node, s *Section) {
+	levels := l.file.Section(l.string(s, "log_config"))
+	if levels == nil {
+		return
+	}
+	n.LogLevels = map[string]slog.Level{}
+	for _, component := range keysOf(PlaceLog) {
+		if l.string(levels, component) != "" {
+			n.LogLevels[component] = l.level(levels, component)
+		}
 	}
 }
 
 // level reads Arakoon's names; an unknown one means debug, as there.
-func (l *loader) level(s *Section, name string) slog.Level {
+func (l *loader) level(s *Section, key string) slog.Level {
+	name := l.string(s, key)
 	switch strings.ToLower(name) {
 	case "info":
 		return slog.LevelInfo
@@ -182,7 +211,7 @@ func (l *loader) level(s *Section, name string) slog.Level {
 	case "debug", "":
 		return slog.LevelDebug
 	}
-	l.warn(l.line(s, "log_level"), "log_level = %s: unknown, so debug counts", name)
+	l.warn(l.line(s, key), "%s = %s: unknown, so debug counts", key, name)
 	return slog.LevelDebug
 }
 

@@ -46,6 +46,10 @@ func (t *Transport) SetDirectory(d Directory) {
 	}
 }
 
+// SetNewcomers gives the addresses of nodes that the file has gained since the start. They count from
+// the next SetDirectory on, on whose goroutine it must run.
+func (t *Transport) SetNewcomers(nodes Nodes) { t.newcomers = nodes }
+
 // without lists the peers of all that others lacks.
 func without(all, others []*Peer) []*Peer {
 	return slices.DeleteFunc(slices.Clone(all), func(p *Peer) bool { return p == nil || slices.Contains(others, p) })
@@ -75,6 +79,8 @@ func (p *Peer) update(s core.Peer, d *Directory) {
 	n := p.t.cfg.Nodes.Find(p.name)
 	if n != nil {
 		k.File = n.Addresses(n.MessagingPort)
+	} else if late := p.t.newcomers.Find(p.name); late != nil {
+		k.File = late.Addresses(late.MessagingPort)
 	}
 	p.expected.Store(s.Member || n != nil && (n.Learner || d.Cluster.IsZero()))
 	p.mu.Lock()

@@ -42,6 +42,7 @@ type Transport struct {
 
 	version   clusterVersion
 	table     atomic.Pointer[peerTable]
+	newcomers Nodes // see SetNewcomers
 	ctx       context.Context
 	cancel    context.CancelFunc
 	listeners []net.Listener

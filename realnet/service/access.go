@@ -63,7 +63,7 @@ func (s *session) noteDenial(message string) string {
 
 // orderNeeds has the commands that are orders to this node, each with the role that it needs on all keys.
 var orderNeeds = map[wire.Op]command.Role{
-	wire.OpGetDB:      command.RoleRead,
+	wire.OpGetDB: command.RoleRead, wire.OpBackup: command.RoleRead,
 	wire.OpFlushStore: command.RoleAdmin, wire.OpCollapseTLogs: command.RoleAdmin, wire.OpCopyDBToHead: command.RoleAdmin,
 	wire.OpOptDB: command.RoleAdmin, wire.OpDefragDB: command.RoleAdmin, wire.OpDropMaster: command.RoleAdmin,
 }

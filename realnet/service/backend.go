@@ -45,6 +45,12 @@ type Maintainer interface {
 	Checkpoint(done func(error))
 	// Collapse shortens the log to keep files. The first call of step announces the number of steps.
 	Collapse(keep int, step func(replica.Progress), done func(error))
+	// WriteHead writes head.db, and calls progress on the caller's goroutine. It gives up when cancel is closed.
+	WriteHead(cancel <-chan struct{}, progress func(part float64)) error
+	// Shrink gives the free space in the store's file back.
+	Shrink(done func(error))
+	// BeginMaintenance keeps a preferred node from taking mastership back until end is called.
+	BeginMaintenance() (end func())
 	// Backup returns a copy of the store. It gives up when cancel is closed.
 	Backup(cancel <-chan struct{}) (size int64, from io.ReadCloser, err error)
 }

@@ -6,7 +6,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"sync"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -16,10 +15,6 @@ import (
 // arakoonVersion is the version of Arakoon whose protocol this is. PING and
 // VERSION tell it, because clients look at it.
 var arakoonVersion = [3]int32{1, 9, 25}
-
-// dropWait is how long DROP_MASTER waits for the node to say that it is not the
-// master any more.
-const dropWait = 5 * time.Second
 
 // handleCommand answers the commands that neither read nor change the state. The
 // connection is idle.
@@ -44,12 +39,14 @@ func (s *session) handleCommand(r *wire.Request) bool {
 		s.replies = wire.AppendString(ok, v.currentState())
 	case wire.OpGetTxID:
 		s.replies = wire.AppendStamp(s.replies, int64(v.backend.Reads().Applied()))
-	case wire.OpFlushStore, wire.OpCollapseTLogs, wire.OpCopyDBToHead, wire.OpGetDB, wire.OpOptDB, wire.OpDefragDB:
+	case wire.OpFlushStore, wire.OpCollapseTLogs, wire.OpCopyDBToHead, wire.OpGetDB, wire.OpBackup, wire.OpOptDB, wire.OpDefragDB:
 		return s.serveOrder(r, s.maintain)
 	case wire.OpDropMaster:
 		return s.serveOrder(r, s.dropMaster)
 	case wire.OpWatch:
 		return s.serveWatch(r)
+	case wire.OpGetNurseryCfg, wire.OpGetRouting, wire.OpGetInterval:
+		return s.noNursery(r.Op)
 	case wire.OpUserHook:
 		return s.userHook(r)
 	default:
@@ -71,11 +68,11 @@ func (v *Service) whoMaster() command.Option {
 
 func (v *Service) progressPossible() bool {
 	st := v.backend.Status()
-	return v.serving() || AwaitsReelection(&st) || st.Applied > 0 && st.Role != core.RoleMaster && st.Master != ""
+	return AwaitsReelection(&st) || st.Applied > 0 && v.backend.Clock() < st.Protocol.ProgressUntil
 }
 
-// currentState names the node's state with the words that Arakoon's own tests
-// and tools look for.
+// currentState names the node's state with the words that Arakoon's own tests and tools look for.
+// There a slave is steady unless it catches up or campaigns, also while it waits for a master.
 func (v *Service) currentState() string {
 	st := v.backend.Status()
 	switch {
@@ -85,11 +82,30 @@ func (v *Service) currentState() string {
 		return "Master_consensus"
 	case st.Role == core.RoleCandidate:
 		return "Wait_for_promises"
-	case st.Master != "":
-		return "Slave_steady_state"
-	default:
+	case st.Role == core.RoleBlank:
+		return "Start_transition"
+	case st.Rebuilding || st.Install.Running || st.Applied+2*core.DefaultAlpha < st.HeardCommit:
 		return "Slave_discovered_other_master"
+	case st.Role == core.RoleAsking && st.Master == "":
+		return "Election_suggest"
+	default:
+		return "Slave_steady_state"
 	}
+}
+
+// noNursery answers a question about the nursery as a master does that is part of none.
+func (s *session) noNursery(op wire.Op) bool {
+	if name, ok := s.service.checkMaster(); !ok && !s.service.cfg.ReadOnly {
+		return s.fail(command.CodeNotMaster, name)
+	}
+	if op != wire.OpGetInterval {
+		return s.fail(command.CodeNotFound, command.NotFoundText)
+	}
+	s.replies = wire.AppendOK(s.replies)
+	for range 4 { // neither the public interval nor the private one has a bound
+		s.replies = wire.AppendOption(s.replies, command.None)
+	}
+	return true
 }
 
 // buildInfo is the text of VERSION, in the OCaml server's format.
@@ -140,19 +156,5 @@ func (s *session) dropMaster(*wire.Request) bool {
 	if v.cfg.Singleton() {
 		return s.fail(command.CodeNotSupported, wire.MsgSingleton)
 	}
-	if err, alive := s.await(v.backend.DropMaster); !alive {
-		return false
-	} else if err != nil {
-		return s.failWith(orderError(err))
-	}
-	// The status lags a little: the next request shall not hear of the old master.
-	for end := time.Now().Add(dropWait); v.backend.Status().Role == core.RoleMaster && time.Now().Before(end); {
-		select {
-		case <-time.After(time.Millisecond):
-		case <-s.closed:
-			return false
-		}
-	}
-	s.replies = wire.AppendOK(s.replies)
-	return true
+	return s.order(v.backend.DropMaster)
 }

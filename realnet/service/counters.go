@@ -150,6 +150,13 @@ func (t *counters) merge(u *counters) {
 	}
 }
 
+// beginPeriod forgets the figures of STATISTICS, and keeps those of the metrics.
+func (t *counters) beginPeriod() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.times, t.sizes = [timedKinds]series{}, [sizeKinds]series{}
+}
+
 func (t *counters) observe(kind int, took time.Duration) {
 	t.times[kind].observe(took.Seconds())
 	t.histograms[kind].Observe(took)

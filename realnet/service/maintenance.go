@@ -2,68 +2,96 @@ package service
 
 import (
 	"errors"
-	"fmt"
 	"io"
+	"slices"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// The commands that look after a node's files. Where this store needs no such
-// care, they do the nearest useful thing and answer as Arakoon does:
+// The commands that look after a node's files:
 //
 //	FLUSH_STORE       writes what was applied to the store's pages
-//	COLLAPSE_TLOGS    the same, then removes what the log no longer needs
-//	COPY_DB_TO_HEAD   as COLLAPSE_TLOGS, in one answer: there is no head.db
-//	OPT_DB, DEFRAG_DB as FLUSH_STORE: the store shrinks by itself, meanwhile
-//	GET_DB            the same as FLUSH_STORE, then streams a compact copy
+//	COLLAPSE_TLOGS    the same, then removes what the log no longer needs, then writes head.db
+//	COPY_DB_TO_HEAD   as COLLAPSE_TLOGS, in one answer
+//	OPT_DB, DEFRAG_DB as FLUSH_STORE, then shrinks the store's file
+//	GET_DB, BACKUP    as FLUSH_STORE, then streams a compact copy
 //
-// Arakoon leaves the last three to its slaves. Here they cost no pause, so a master does
-// them too: there may be no other node.
+// Arakoon leaves the last three lines to its slaves, and scripts tell the master by that refusal. They
+// cost no pause here, so BACKUP is served by any master, and all of them by one that is the only node with data.
 
 // maintain serves a maintenance command. The connection counts as idle meanwhile, so it can be
 // evicted: a command may take long, and strangers can send any number of them.
 func (s *session) maintain(r *wire.Request) bool {
 	s.slot.SetIdle()
 	defer s.slot.SetBusy()
-	v := s.service
+	backend := s.service.backend
+	if refusal := s.service.maintenanceRefusal(r); refusal != nil {
+		return s.failWith(refusal)
+	}
 	switch r.Op {
 	case wire.OpFlushStore:
-		return s.order(v.backend.Checkpoint)
+		return s.order(backend.Checkpoint)
+	case wire.OpGetDB, wire.OpBackup:
+		return s.backup()
 	case wire.OpCollapseTLogs:
-		if r.Keep < 1 {
-			return s.fail(command.CodeUnknownFailure, fmt.Sprintf("%d is not acceptable", r.Keep))
-		}
 		return s.collapse(int(r.Keep))
 	case wire.OpCopyDBToHead:
-		if r.Keep < 1 {
-			return s.fail(command.CodeUnknownFailure, fmt.Sprintf("tlogs_to_keep=%d is not acceptable", r.Keep))
-		}
+		defer backend.BeginMaintenance()()
+		return s.copyToHead(int(r.Keep))
 	default:
+		defer backend.BeginMaintenance()()
+		return s.order(backend.Shrink)
 	}
-	if v.cfg.Witness {
-		return s.fail(command.CodeNotSupported, wire.MsgOnWitness)
-	}
-	switch r.Op {
-	case wire.OpCopyDBToHead:
-		return s.order(func(done func(error)) { v.backend.Collapse(int(r.Keep), func(replica.Progress) {}, done) })
-	case wire.OpGetDB:
-		return s.backup()
+}
+
+// maintenanceRefusal says why this node doesn't carry out a command, in Arakoon's order; nil if it does.
+func (v *Service) maintenanceRefusal(r *wire.Request) error {
+	switch {
+	case r.Op == wire.OpCollapseTLogs && r.Keep < 1:
+		return command.Errorf(command.CodeUnknownFailure, "%d is not acceptable", r.Keep)
+	case r.Op == wire.OpCopyDBToHead && r.Keep < 1:
+		return command.Errorf(command.CodeUnknownFailure, "tlogs_to_keep=%d is not acceptable", r.Keep)
+	case r.Op == wire.OpFlushStore, r.Op == wire.OpCollapseTLogs:
+		return nil
+	case v.cfg.Witness:
+		return &command.Error{Code: command.CodeNotSupported, Message: wire.MsgOnWitness}
+	case r.Op != wire.OpBackup && v.leadsOthersWithData():
+		return &command.Error{Code: command.CodeNotSupported, Message: wire.MsgOnMaster}
 	default:
-		return s.order(v.backend.Checkpoint)
+		return nil
 	}
+}
+
+// leadsOthersWithData reports whether this node is master, and another voter is no witness.
+func (v *Service) leadsOthersWithData() bool {
+	st := v.backend.Status()
+	return st.Role == core.RoleMaster && slices.ContainsFunc(st.Members.Voters, func(m core.Member) bool { return m.Name != v.cfg.Name && !m.Witness })
+}
+
+// copyToHead answers COPY_DB_TO_HEAD.
+func (s *session) copyToHead(keep int) bool {
+	backend := s.service.backend
+	err, alive := s.await(func(done func(error)) { backend.Collapse(keep, func(replica.Progress) {}, done) })
+	if alive && err == nil {
+		err = backend.WriteHead(s.closed, func(float64) {})
+	}
+	return alive && s.answerOrder(err)
 }
 
 // order has the node do something, waits, and answers.
 func (s *session) order(give func(done func(error))) bool {
 	err, alive := s.await(give)
-	switch {
-	case !alive:
-		return false
-	case err != nil:
+	return alive && s.answerOrder(err)
+}
+
+// answerOrder answers a command that has no result.
+func (s *session) answerOrder(err error) bool {
+	if err != nil {
 		return s.failWith(orderError(err))
 	}
 	s.replies = wire.AppendOK(s.replies)
@@ -110,7 +138,7 @@ func (s *session) collapse(keep int) bool {
 		}
 		if p := c.progress; p != nil && !announced {
 			announced = true
-			s.replies = wire.AppendCollapseCount(s.replies, p.Steps)
+			s.replies = wire.AppendCollapseCount(s.replies, p.Steps+headSteps)
 		}
 		for ; c.progress != nil && told < c.progress.Step; told++ {
 			s.replies = wire.AppendCollapseStep(s.replies, time.Since(began).Microseconds())
@@ -119,11 +147,35 @@ func (s *session) collapse(keep int) bool {
 		case c.err != nil:
 			return s.failWith(orderError(c.err))
 		case c.ended:
-			return true
+			return s.collapseIntoHead(began)
 		case !s.flushReplies():
 			return false
 		}
 	}
+}
+
+// headSteps is how many frames of a collapse tell of head.db: clients give up after a minute without one.
+const headSteps = 16
+
+// collapseIntoHead ends a collapse, after its files have gone and have made room. The last frame
+// leaves when head.db is there.
+func (s *session) collapseIntoHead(began time.Time) bool {
+	told := 0
+	tell := func(steps int) {
+		for ; told < steps; told++ {
+			s.replies = wire.AppendCollapseStep(s.replies, time.Since(began).Microseconds())
+		}
+	}
+	err := s.service.backend.WriteHead(s.closed, func(part float64) {
+		if tell(min(int(part*headSteps), headSteps-1)); !s.flushReplies() {
+			s.kill()
+		}
+	})
+	if err != nil {
+		return s.failWith(orderError(err))
+	}
+	tell(headSteps)
+	return true
 }
 
 // collapseState is how far a collapse has come.

@@ -42,6 +42,8 @@ func (c *maintenanceBackend) order(what string, done func(error)) {
 
 func (c *maintenanceBackend) Checkpoint(done func(error)) { c.order("checkpoint", done) }
 
+func (c *maintenanceBackend) Shrink(done func(error)) { c.order("shrink", done) }
+
 func (c *maintenanceBackend) Collapse(keep int, step func(replica.Progress), done func(error)) {
 	c.mu.Lock()
 	c.step = step
@@ -102,7 +104,7 @@ func TestMaintenance_WaitsForTheNode(t *testing.T) {
 	c := newMaintenanceBackend(t)
 	c.slave.Role = core.RoleMaster
 	p := c.connect(nil)
-	for op, what := range map[wire.Op]string{wire.OpFlushStore: "checkpoint", wire.OpOptDB: "checkpoint", wire.OpDefragDB: "checkpoint"} {
+	for op, what := range map[wire.Op]string{wire.OpFlushStore: "checkpoint", wire.OpOptDB: "shrink", wire.OpDefragDB: "shrink"} {
 		c.ends <- nil
 		p.Send(wire.AppendCommand(nil, op))
 		require.Nil(t, p.Receive(op).Err, op)
@@ -123,7 +125,7 @@ func TestCollapse_TellsItsProgress(t *testing.T) {
 	p.Send(wire.AppendCollapse(nil, 3), wire.AppendCommand(nil, wire.OpWhoMaster))
 	require.Equal(t, "collapse to iii", <-c.ordered)
 	c.tell(0, 3)
-	require.EqualValues(t, 3, p.Receive(wire.OpCollapseTLogs).Count)
+	require.EqualValues(t, 3+headSteps, p.Receive(wire.OpCollapseTLogs).Count)
 	step := func() *command.Error {
 		_, failure, err := wire.ReadCollapseStep(p.Reader)
 		require.NoError(t, err)
@@ -135,12 +137,15 @@ func TestCollapse_TellsItsProgress(t *testing.T) {
 	require.Nil(t, step())
 	require.Nil(t, step())
 	c.ends <- nil
+	for range headSteps {
+		require.Nil(t, step())
+	}
 	require.Equal(t, "n1", string(p.Receive(wire.OpWhoMaster).Option.Bytes), "exactly as many frames as announced")
 
 	p.Send(wire.AppendCollapse(nil, 3))
 	<-c.ordered
 	c.tell(0, 2)
-	require.EqualValues(t, 2, p.Receive(wire.OpCollapseTLogs).Count)
+	require.EqualValues(t, 2+headSteps, p.Receive(wire.OpCollapseTLogs).Count)
 	c.ends <- errors.New("broken")
 	require.Equal(t, "broken", step().Message)
 	require.Empty(t, p.ReadToEnd(), "a failure ends the connection")

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -59,7 +60,9 @@ func (v *Service) refusal(u command.Update) error {
 	if err := v.cfg.Functions.Check(u); err != nil {
 		return err
 	}
-	limitErr := command.DefaultLimits().Check(u)
+	limits := command.DefaultLimits()
+	limits.ValueBytes = cmp.Or(v.cfg.MaxValueBytes, limits.ValueBytes)
+	limitErr := limits.Check(u)
 	if code := codeOf(limitErr); code == command.CodeUnknownFailure { // the value is too large
 		return limitErr
 	}

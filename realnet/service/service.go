@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -27,6 +28,9 @@ type Config struct {
 	Log       *slog.Logger
 	Audit     *guard.Audit
 
+	MaxValueBytes int           // a value of this length or more is refused; 0: command.MaxValueBytes
+	Reporting     time.Duration // how often the statistics are logged and begin anew; 0: never
+
 	// The members change while the node runs, so these two are functions.
 	Singleton func() bool              // this node is the only voter: no other node can be the master
 	Members   func() client.Membership // the answer to wire.HookMembers
@@ -49,7 +53,8 @@ type Service struct {
 	backlogBudget *budget // for answers to updates that wait for those before them
 	watchBudget   *budget // for messages to watchers that are being made and written
 	fairQueue     fairQueue
-	started       time.Time
+	period        atomic.Pointer[period] // of the statistics
+	stopReports   context.CancelFunc
 
 	slots         *guard.Admission // of all clients
 	operatorSlots *guard.Admission // for connections that found slots full; they may not read or write data
@@ -92,7 +97,7 @@ func New(cfg Config, backend Backend, listeners []net.Listener) *Service {
 
 // Start begins to accept connections, and returns at once.
 func (v *Service) Start() {
-	v.started = time.Now()
+	v.period.Store(&period{start: time.Now()})
 	v.sessions = map[*session]struct{}{}
 	v.requestBudget, v.answerBudget, v.backlogBudget = newBudget(v.cfg.Limits.Scale(largeRequests)), newBudget(v.cfg.Limits.Scale(largeAnswers)), newBudget(v.cfg.Limits.Scale(waitingAnswers))
 	v.watchBudget = newWatchBudget()
@@ -105,11 +110,15 @@ func (v *Service) Start() {
 	for _, l := range v.listeners {
 		v.wg.Go(func() { v.accept(l) })
 	}
+	ctx, stop := context.WithCancel(context.Background())
+	v.stopReports = stop
+	v.wg.Go(func() { v.reportUntil(ctx.Done()) })
 }
 
 // Close ends all connections and waits for their goroutines. It comes after the
 // loop has ended, so nobody waits for an answer that could still come.
 func (v *Service) Close() {
+	v.stopReports()
 	for _, l := range v.listeners {
 		_ = l.Close() // makes accept return
 	}

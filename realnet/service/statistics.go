@@ -1,12 +1,15 @@
 package service
 
 import (
+	"fmt"
 	"maps"
 	rtmetrics "runtime/metrics"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/meter"
@@ -45,19 +48,19 @@ func (v *Service) openSessions(past *counters) []*session {
 // some clients decode them.
 func (v *Service) statistics() wire.Field {
 	sum, _ := v.total()
-	last := sum.last
-	if last.IsZero() {
-		last = v.started
+	last, p := sum.last, v.period.Load()
+	if last.Before(p.start) {
+		last = p.start
 	}
-	fields := []wire.Field{wire.Float("start", seconds(v.started)), wire.Float("last", seconds(last))}
+	fields := []wire.Field{wire.Float("start", seconds(p.start)), wire.Float("last", seconds(last))}
 	for i := range sum.sizes {
 		fields = append(fields, wire.Float(sizeNames[i], sum.sizes[i].avg))
 	}
 	st := v.backend.Status()
 	var harvest, all series
-	if st.Batches > 0 {
-		avg := float64(st.Updates) / float64(st.Batches)
-		harvest = series{n: int64(st.Batches), avg: avg, min: avg, max: avg}
+	if batches := st.Batches - p.before.Batches; batches > 0 {
+		avg := float64(st.Updates-p.before.Updates) / float64(batches)
+		harvest = series{n: int64(batches), avg: avg, min: avg, max: avg}
 	}
 	fields = append(fields, harvest.field("harvest_stats"))
 	for i := range sum.times {
@@ -66,11 +69,62 @@ func (v *Service) statistics() wire.Field {
 	}
 	fields = append(fields, all.field("op_info"))
 	fields = append(fields, memoryFields()...)
-	nodes := wire.List("node_is") // a node that is alone witnesses nobody
-	if !v.cfg.Singleton() {
-		nodes = wire.List("node_is", wire.Int64(v.cfg.Name, int64(st.Applied)))
+	return wire.List("arakoon_stats", append(fields, v.nodeIs(st.Protocol.LastHeard))...)
+}
+
+// nodeIs lists how far the nodes are. A node that is alone lists nobody, as in Arakoon.
+func (v *Service) nodeIs(heard []replica.NodeInstance) wire.Field {
+	var nodes []wire.Field
+	if len(heard) > 1 || !v.cfg.Singleton() {
+		for _, n := range heard {
+			nodes = append(nodes, wire.Int64(n.Name, int64(n.Instance)))
+		}
 	}
-	return wire.List("arakoon_stats", append(fields, nodes)...)
+	return wire.List("node_is", nodes...)
+}
+
+// period is the time that STATISTICS tells of. The metrics count from the start of the process.
+type period struct {
+	start  time.Time
+	before replica.Counters // at start
+}
+
+// reportUntil ends a period after each Config.Reporting.
+func (v *Service) reportUntil(stop <-chan struct{}) {
+	for due := time.Tick(v.cfg.Reporting); ; { // nil for 0
+		select {
+		case <-due:
+			v.report()
+		case <-stop:
+			return
+		}
+	}
+}
+
+// report logs the statistics and begins a new period.
+func (v *Service) report() {
+	v.cfg.Log.Info("stats", "node", v.cfg.Name, "figures", fieldText(v.statistics()))
+	for _, s := range v.openSessions(&counters{}) {
+		s.counters.beginPeriod()
+	}
+	v.endedCounters.beginPeriod()
+	v.period.Store(&period{time.Now(), v.backend.Status().Counters})
+}
+
+// fieldText prints a field on one line.
+func fieldText(f wire.Field) string {
+	switch f.Type {
+	case wire.FieldList:
+	case wire.FieldFloat:
+		return fmt.Sprintf("%s: %g", f.Name, f.Float)
+	default:
+		return fmt.Sprintf("%s: %d", f.Name, f.Int)
+	}
+	var parts []string
+	for _, inner := range f.List {
+		parts = append(parts, fieldText(inner))
+	}
+	return f.Name + ": {" + strings.Join(parts, ", ") + "}"
 }
 
 func seconds(t time.Time) float64 { return float64(t.UnixMicro()) / 1e6 }
@@ -104,7 +158,7 @@ func (v *Service) Stats() Stats {
 	sum, sessions := v.total()
 	stats := Stats{Sessions: sessions, Durations: map[wire.Op]meter.Histogram{}, Requests: map[Outcome]uint64{}}
 	for kind, op := range timedOps {
-		if sum.times[kind].n > 0 {
+		if sum.histograms[kind] != (meter.Histogram{}) {
 			stats.Durations[op] = sum.histograms[kind]
 		}
 	}

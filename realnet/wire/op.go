@@ -63,6 +63,7 @@ const (
 	OpUserHook               Op = 0x45
 	OpLastEntries3           Op = 0x46
 
+	OpBackup     Op = 0x5f // ours: GET_DB, which a master serves too
 	OpChangeUser Op = 0x60 // ours, like the next; see users.go
 	OpListUsers  Op = 0x61
 	OpWatch      Op = 0x68 // ours; see watch.go
@@ -153,18 +154,19 @@ var layouts = map[Op]*layout{
 	OpOptDB:                  {"OPT_DB", true, true, nil},
 	OpDefragDB:               {"DEFRAG_DB", true, true, nil},
 	OpUserHook:               {"USER_HOOK", true, false, []field{fieldConsistency, fieldString}},
+	OpGetRouting:             {"GET_ROUTING", true, true, nil},
+	OpGetInterval:            {"GET_INTERVAL", true, true, nil},
+	OpGetNurseryCfg:          {"GET_NURSERY_CFG", true, true, nil},
+	OpBackup:                 {"BACKUP", true, true, nil},
 	OpChangeUser:             {"CHANGE_USER", true, true, []field{fieldString}},
 	OpListUsers:              {"LIST_USERS", true, true, []field{fieldConsistency}},
 	OpWatch:                  {"WATCH", true, true, []field{fieldString, fieldString}},
 
 	OpLastEntries:     {name: "LAST_ENTRIES"},
 	OpSetInterval:     {name: "SET_INTERVAL"},
-	OpGetRouting:      {name: "GET_ROUTING"},
 	OpSetRouting:      {name: "SET_ROUTING"},
 	OpGetFringe:       {name: "GET_FRINGE"},
-	OpGetInterval:     {name: "GET_INTERVAL"},
 	OpSetNurseryCfg:   {name: "SET_NURSERY_CFG"},
-	OpGetNurseryCfg:   {name: "GET_NURSERY_CFG"},
 	OpSetRoutingDelta: {name: "SET_ROUTING_DELTA"},
 	OpMigrateRange:    {name: "MIGRATE_RANGE"},
 	OpLastEntries2:    {name: "LAST_ENTRIES2"},

@@ -79,7 +79,7 @@ func (d *replyReader) result(a *Reply, op Op) {
 		a.Option = d.option()
 	case OpExists, OpExpectProgressPossible:
 		a.Found = d.bool()
-	case OpGetKeyCount, OpGetDB:
+	case OpGetKeyCount, OpGetDB, OpBackup:
 		a.Count = d.int64()
 	case OpDeletePrefix, OpCollapseTLogs:
 		a.Count = int64(d.int32())

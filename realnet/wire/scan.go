@@ -90,7 +90,7 @@ func (s *Scanner) word(w uint32) error {
 		msg := fmt.Sprintf("%x: command not found", uint16(op))
 		return &ProtocolError{Reason: msg, Answer: AppendError(nil, command.CodeNotFound, msg)}
 	case !l.served:
-		msg := l.name + " is not supported by this version"
+		msg := l.name + " is not supported: there is no nursery, and no log is streamed to nodes of the OCaml Arakoon"
 		return &ProtocolError{Reason: msg, Answer: AppendError(nil, command.CodeNotSupported, msg)}
 	}
 	s.layout, s.off, s.need = l, 4, 4

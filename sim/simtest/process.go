@@ -162,6 +162,20 @@ func (p *process) Collapse(keep int, step func(replica.Progress), done func(erro
 	p.order(cluster.Collapse(keep), step, done)
 }
 
+// Shrink implements service.Backend.
+func (p *process) Shrink(done func(error)) {
+	p.order(func(r *replica.Replica, _ core.Time, tag any) { r.Shrink(tag) }, nil, done)
+}
+
+// BeginMaintenance implements service.Backend.
+func (p *process) BeginMaintenance() (end func()) {
+	p.call(func(r *replica.Replica, now core.Time) { r.Maintenance(now, true) })
+	return func() { p.call(func(r *replica.Replica, now core.Time) { r.Maintenance(now, false) }) }
+}
+
+// WriteHead implements service.Backend. A simulated node has no head.db.
+func (p *process) WriteHead(<-chan struct{}, func(float64)) error { return nil }
+
 // Backup implements service.Backend. The client has no call that asks for one.
 func (p *process) Backup(<-chan struct{}) (int64, io.ReadCloser, error) {
 	return 0, nil, errors.New("a simulated node makes no backups")

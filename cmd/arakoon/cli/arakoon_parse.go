@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/benchmark"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/configfile"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
@@ -13,19 +15,24 @@ import (
 
 // arakoonInvocation is what Arakoon's own arguments ask for.
 type arakoonInvocation struct {
-	action     string // name of the option; "" if none
-	args       []string
-	config     string
-	left       string
-	right      string
-	hasLeft    bool
-	hasRight   bool
-	maxResults int
-	value      string
-	hasValue   bool
-	dumpValues bool
-	tls        certs.Paths
-	tlsVersion uint16 // the lowest; 0: the configuration's
+	action                          string // name of the option; "" if none
+	args                            []string
+	config                          string
+	left                            string
+	right                           string
+	hasLeft                         bool
+	hasRight                        bool
+	maxResults                      int
+	value                           string
+	hasValue                        bool
+	dumpValues                      bool
+	daemonize, catchUpOnly, autofix bool
+	sourceNode                      string
+	without                         []string
+	force, inPlace                  bool
+	benchmark                       benchmark.Options
+	tls                             certs.Paths
+	tlsVersion                      uint16 // the lowest; 0: the configuration's
 }
 
 // parseArakoon processes Arakoon's own arguments from left to right: the last
@@ -60,11 +67,7 @@ func parseArakoon(args []string) (*arakoonInvocation, error) {
 
 // missingText says that the option is not offered, and what to use instead.
 func (o *arakoonOption) missingText() string {
-	const text = "not offered by this version"
-	if o.hint == "" {
-		return text
-	}
-	return text + ": " + o.hint
+	return "not offered by this version: " + o.hint
 }
 
 // applyOption applies one option.
@@ -102,11 +105,38 @@ func (c *arakoonInvocation) applyOption(o *arakoonOption, args []string) error {
 		if c.tlsVersion, ok = certs.ParseVersion(args[0]); !ok {
 			return &usageError{fmt.Sprintf("wrong argument '%s'; option '%s' expects one of: 1.0 1.1 1.2 1.3.", args[0], o.name)}
 		}
-	case "-start":
 	default:
-		panic("arakoon: a modifier without a meaning: " + o.name)
+		c.applyToolOption(o.name, args)
 	}
 	return nil
+}
+
+// applyToolOption applies a modifier of a node, of --inject-as-head or of --benchmark.
+func (c *arakoonInvocation) applyToolOption(name string, args []string) {
+	b := &c.benchmark
+	switches := map[string]*bool{"-start": new(bool), "-daemonize": &c.daemonize, "-catchup-only": &c.catchUpOnly, "-autofix": &c.autofix,
+		"--force": &c.force, "--inplace": &c.inPlace}
+	numbers := map[string]*int{"-max_n": &b.Keys, "-key_size": &b.KeyBytes, "-value_size": &b.ValueBytes, "-tx_size": &b.Batch, "-n_clients": &b.Clients}
+	switch {
+	case switches[name] != nil:
+		*switches[name] = true
+	case numbers[name] != nil:
+		*numbers[name], _ = strconv.Atoi(args[0]) // applyOption has checked it
+	case name == "-source-node":
+		c.sourceNode = args[0]
+	case name == "--bootstrap-without":
+		c.without = append(c.without, strings.Split(args[0], ",")...)
+	case name == "-scenario":
+		b.Scenario = args[0]
+	default:
+		panic("arakoon: a modifier without a meaning: " + name)
+	}
+}
+
+// number returns an argument of the action that is of kind argInt.
+func (c *arakoonInvocation) number(k int) int {
+	n, _ := strconv.Atoi(c.args[k]) // applyOption has checked it
+	return n
 }
 
 // overrideTLS puts the options about TLS in place of the configuration's.

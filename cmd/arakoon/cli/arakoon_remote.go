@@ -42,7 +42,7 @@ func (a *app) remoteAction(ctx context.Context, call *arakoonInvocation) error {
 	defer r.close()
 	switch call.action {
 	case "--backup-db":
-		return a.backup(ctx, r, args[3], func(int64, int64) {})
+		return a.backup(ctx, r, args[3], false, func(int64, int64) {})
 	case "--optimize-db":
 		return r.do(ctx, wire.OpOptDB, wire.AppendCommand(nil, wire.OpOptDB))
 	case "--defrag-db":

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/benchmark"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
@@ -42,15 +43,40 @@ func (a *app) runArakoon(args []string) int {
 		fmt.Fprint(a.stdout, versionText())
 		return exitOK
 	case "--node":
-		err := a.runNode(&nodeOptions{config: call.config, name: call.args[0]})
-		a.explain(err)
-		return exitCode(err)
+		return a.runArakoonNode(call, args)
+	case "--collapse-local":
+		return a.toolEnd(a.interruptibly(func() error { return a.collapseLocal(call, call.args[0], call.number(1)) }))
+	case "--inject-as-head":
+		return a.injectEnd(a.interruptibly(func() error { return a.injectAsHead(call) }))
+	case "--inspect-cluster":
+		return a.arakoonEnd(a.interruptibly(func() error { return a.inspectCluster(call) }))
+	case "--dump-tlog", "--truncate-tlog", "--strip-tlog", "--mark-tlog", "--unsafe-close-tlog":
+		return a.toolEnd(a.runArakoonLog(call))
+	case "--dev-set-store":
+		return a.toolEnd(setInStore(call.args[0], call.args[1], call.args[2]))
 	case "--collapse-remote", "--backup-db", "--optimize-db", "--defrag-db", "--copy-db-to-head":
 		return a.runArakoonRemote(call)
-	case "--dump-store", "--verify-db":
-		return a.runArakoonStore(call)
+	case "--dump-store", "--verify-db", "--inspect-store":
+		return a.toolEnd(a.runArakoonStore(call))
 	}
 	return a.runArakoonClient(call)
+}
+
+// interruptibly runs f with a context in a.ctx that a signal ends.
+func (a *app) interruptibly(f func() error) error {
+	ctx, stop := interruptible()
+	defer stop()
+	a.ctx = ctx
+	return f()
+}
+
+// toolEnd ends an action on files: 0, or 1 if something is wrong with them.
+func (a *app) toolEnd(err error) int {
+	if err != nil {
+		fmt.Fprintf(a.stderr, "problem:%s\n", errorText(err))
+		return exitFailure
+	}
+	return exitOK
 }
 
 // runArakoonClient does a client action. Output comes all at once or not at all.
@@ -87,6 +113,9 @@ func (a *app) arakoonAction(ctx context.Context, call *arakoonInvocation, out io
 		return err
 	}
 	defer func() { _ = c.Close() }() // the answer is there already
+	if call.action == "--benchmark" {
+		return benchmark.Run(ctx, c, call.benchmark, a.stdout)
+	}
 	timeout := arakoonTimeout
 	if call.action == "--who-master" || node != "" {
 		timeout = whoMasterTimeout
@@ -259,7 +288,7 @@ func statisticsText(s client.Statistic) string {
 			b.WriteString(statisticsText(e))
 			continue
 		}
-		fmt.Fprintf(&b, "%s:", e.Name)
+		fmt.Fprintf(&b, "%s:", strings.Replace(e.Name, "op_info", "ops_info", 1)) // as Arakoon prints it
 		for _, f := range e.List {
 			fmt.Fprintf(&b, " %s=%v", f.Name, f.Value)
 		}

@@ -5,29 +5,157 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
+	"strings"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/offline"
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/tlog"
+	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
-// runArakoonStore does one of Arakoon's actions on the file of a store: 0, or 1 if
-// something is wrong with it.
-func (a *app) runArakoonStore(call *arakoonInvocation) int {
+// runArakoonStore does one of Arakoon's actions that read the file of a store.
+func (a *app) runArakoonStore(call *arakoonInvocation) error {
 	f, err := a.openStore(call.args, "")
-	if err == nil {
-		defer f.Close()
-		if call.action == "--verify-db" {
-			err = verifyStore(a.stderr, f)
-		} else {
-			w := bufio.NewWriter(a.stdout)
-			err = errors.Join(dumpAsArakoon(w, a.stderr, f, call.dumpValues), w.Flush())
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	w := bufio.NewWriter(a.stdout)
+	switch call.action {
+	case "--verify-db":
+		err = verifyStore(a.stderr, f)
+	case "--inspect-store":
+		err = inspectStore(w, f, call.left, call.maxResults)
+	default:
+		err = dumpAsArakoon(w, a.stderr, f, call.dumpValues)
+	}
+	return errors.Join(err, w.Flush())
+}
+
+// userKeyPrefix stands before every key of a client in the records of Arakoon's store.
+const userKeyPrefix = "@"
+
+// inspectStore is --inspect-store; a negative limit is none.
+func inspectStore(w io.Writer, f storeFile, from string, limit int) error {
+	t, err := tree.Open(f, f.name, tree.Options{})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = t.Close() }() // its disk changes nothing
+	root := t.Root()
+	defer root.Release()
+	c := root.Cursor()
+	at := c.SeekGE(strings.TrimPrefix(from, userKeyPrefix))
+	for n := 0; at && n != limit; n, at = n+1, c.Next() {
+		key, value := userKeyPrefix+string(c.Key()), string(c.Value())
+		if c.Err() == nil {
+			fmt.Fprintf(w, "%d: key=%s value=%s\n", n, command.Quote(key), command.Quote(value))
 		}
 	}
-	if err != nil {
-		fmt.Fprintf(a.stderr, "problem:%v\n", err)
-		return exitFailure
+	if !at && c.Err() == nil {
+		fmt.Fprintln(w, "Finished iterating over db")
 	}
-	return exitOK
+	return c.Err()
+}
+
+// setInStore is --dev-set-store.
+func setInStore(path, record, value string) error {
+	key, found := strings.CutPrefix(record, userKeyPrefix)
+	if !found {
+		return fmt.Errorf("this store has only the keys of clients: write %s%s", userKeyPrefix, record)
+	}
+	if _, err := os.Stat(path); err != nil {
+		return err
+	}
+	d, err := osdisk.New(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	lock, err := d.Lock(".")
+	if err != nil {
+		return fmt.Errorf("%w: stop the node that runs there", err)
+	}
+	return errors.Join(kvstore.SetInFile(d, filepath.Base(path), key, []byte(value)), lock.Unlock())
+}
+
+// runArakoonLog does one of Arakoon's actions on a file of a log. Those that prepare a log for the next
+// start only read it: scripts that repair a node call them, and go on.
+func (a *app) runArakoonLog(call *arakoonInvocation) error {
+	d, err := offline.Open(filepath.Dir(call.args[0]), "")
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	name, w := filepath.Base(call.args[0]), bufio.NewWriter(a.stdout)
+	err = tlog.ReadFile(d, ".", name, func(e core.Entry) (err error) {
+		if call.action == "--dump-tlog" {
+			_, err = fmt.Fprintf(w, "%d:%s\n", e.Instance, entryText(e.Value, call.dumpValues))
+		}
+		return err
+	})
+	switch err = errors.Join(err, w.Flush()); {
+	case err != nil, call.action == "--dump-tlog":
+		return err
+	case call.action == "--strip-tlog":
+		return errors.New("no marker found, not truncating")
+	}
+	fmt.Fprintln(a.stderr, "nothing was changed: every start cuts a torn end of the log, and needs no marker")
+	return nil
+}
+
+// entryText prints the value of an instance as Arakoon does. Entries that hold no update are no-ops there.
+func entryText(v core.Value, values bool) string {
+	updates, err := v.Updates()
+	if !v.IsBatch() || err != nil {
+		return "(Vc ([NOP;],false)"
+	}
+	var text strings.Builder
+	for _, encoded := range updates {
+		u, err := command.Decode(encoded)
+		if err != nil {
+			text.WriteString("Malformed;")
+			continue
+		}
+		_, u = command.Caller(u)
+		text.WriteString(updateText(u, values) + ";")
+	}
+	return "(Vc ([" + text.String() + "],false)"
+}
+
+// dumpedSteps is how many steps of a sequence --dump-tlog prints.
+const dumpedSteps = 100
+
+func updateText(u command.Update, values bool) string {
+	withValue := func(name, key string, value []byte) string {
+		shown := `"..."`
+		if values {
+			shown = command.Quote(string(value))
+		}
+		return fmt.Sprintf("%-15s;%s;%d;%s", name, command.Quote(key), len(value), shown)
+	}
+	switch u := u.(type) {
+	case command.Set:
+		return withValue("Set", u.Key, u.Value)
+	case command.Confirm:
+		return withValue("Set", u.Key, u.Value)
+	case command.TestAndSet:
+		return withValue("TestAndSet", u.Key, u.Wanted.Bytes)
+	case command.Nop:
+		return "NOP"
+	case command.Sequence:
+		var steps []string
+		for _, step := range u.Updates[:min(len(u.Updates), dumpedSteps)] {
+			steps = append(steps, updateText(step, values))
+		}
+		return fmt.Sprintf("Sequence([%s... (%d more) ])", strings.Join(steps, "; "), len(u.Updates)-len(steps))
+	default:
+		return command.Describe(u)
+	}
 }
 
 // verifyStore is --verify-db: it reads everything.

@@ -28,7 +28,7 @@ func TestArakoonOptionsAreWhole(t *testing.T) {
 		_, err := parseArakoon(append([]string{o.name}, args...))
 		require.NoError(t, err, "modifier %s has a meaning", o.name)
 	}
-	require.Len(t, arakoonOptions, 80+1, "Arakoon has 80, and -help")
+	require.Len(t, arakoonOptions, 80+2, "Arakoon has 80, and -help; --bootstrap-without is ours")
 }
 
 func TestParseArakoonGoesFromLeftToRight(t *testing.T) {

@@ -2,9 +2,14 @@ package cli
 
 import (
 	"io"
+	"log"
 	"os"
+	"os/signal"
+	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/nodelog"
 )
 
 // unblockCrashOutput makes descriptor 2 non-blocking. The runtime writes a crash report there
@@ -26,4 +31,16 @@ func unblockCrashOutput(w io.Writer) io.Writer {
 		_ = unix.Close(loose)   // 2 has it
 	}
 	return os.NewFile(uintptr(own), f.Name())
+}
+
+// spoolOutputs puts spools before standard output and error, so that neither can block or kill the
+// process. flush writes what is left.
+func (a *app) spoolOutputs() (flush func()) {
+	// A closed pipe would end the process, and a terminal may stop one in the background
+	// that writes to it.
+	signal.Ignore(syscall.SIGPIPE, syscall.SIGTTOU)
+	out, errw := nodelog.NewSpool(a.stdout), nodelog.NewSpool(unblockCrashOutput(a.stderr))
+	a.stdout, a.stderr = out, errw
+	log.SetOutput(errw) // the standard library's servers write there
+	return func() { nodelog.EndSpools(out, errw) }
 }

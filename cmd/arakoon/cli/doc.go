@@ -22,7 +22,7 @@
 //
 //	all verbs        main.go, root.go, app.go, connect.go, exit.go, input.go, output.go, version.go
 //	the file         configverbs.go
-//	running a node   server.go, single.go, refuse.go, fileadvice.go, logging.go, spool.go, crash.go
+//	running a node   server.go, single.go, refuse.go, fileadvice.go, crash.go
 //	keys and values  dataverbs.go, listverbs.go, watchverb.go, sequenceverb.go
 //	dumps            dump.go, loadverb.go, importverb.go, target.go
 //	the cluster      clusterverbs.go, order.go, masterverbs.go, localityverbs.go, memberverbs.go
@@ -31,5 +31,5 @@
 //	files, offline   logverb.go, storeverbs.go, proveverb.go
 //	a local cluster  dev.go, tour.go
 //	Arakoon's forms  arakoon_options.go, arakoon_parse.go, arakoon_run.go, arakoon_remote.go,
-//	                 arakoon_store.go
+//	                 arakoon_node.go, arakoon_store.go, arakoon_head.go
 package cli

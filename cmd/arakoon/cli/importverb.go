@@ -12,6 +12,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/importer"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/nodelog"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/ocaml"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
@@ -126,7 +127,7 @@ func (a *app) addVoters(nodes *importer.Nodes, file string) error {
 		if !n.Voter() {
 			continue
 		}
-		c, err := serverConfig(cfg, n, &nodeOptions{}, &nodeLog{})
+		c, err := serverConfig(cfg, n, &nodeOptions{}, &nodelog.Log{})
 		if err := errors.Join(err, cfg.CheckCertificate(n), checkDirs(n)); err != nil {
 			return err
 		}

@@ -210,19 +210,19 @@ device, and - is standard output.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			tell := a.progress("MiB", 1<<20)
 			return a.withNode(cmd.Context(), args[0], func(r *remote) error {
-				return a.printOutcome(a.backup(cmd.Context(), r, args[1], func(done, total int64) { tell(int(done), int(total)) }))
+				return a.printOutcome(a.backup(cmd.Context(), r, args[1], true, func(done, total int64) { tell(int(done), int(total)) }))
 			})
 		},
 	}
 }
 
 // backup saves a node's backup in the target that path names.
-func (a *app) backup(ctx context.Context, r *remote, path string, progress func(done, total int64)) error {
+func (a *app) backup(ctx context.Context, r *remote, path string, anyMaster bool, progress func(done, total int64)) error {
 	to, err := a.openTarget(ctx, path)
 	if err != nil {
 		return err
 	}
-	return to.finish(r.backup(ctx, to, progress))
+	return to.finish(r.backup(ctx, to, anyMaster, progress))
 }
 
 // progress tells how far something is, on a terminal only: done and total are

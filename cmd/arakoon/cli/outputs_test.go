@@ -82,22 +82,6 @@ func TestACrashIsLogged(t *testing.T) {
 	require.Contains(t, string(log), "SIGABRT: abort")
 }
 
-// TestALogFileThatIsRemoved: a tool that rotates logs and tells nobody takes no later lines away.
-func TestALogFileThatIsRemoved(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "n0.log")
-	f, err := openLogFile(path)
-	require.NoError(t, err)
-	defer f.close()
-	for _, line := range []string{"before", "after"} {
-		_, err = f.Write([]byte(line))
-		require.NoError(t, err)
-		log, err := os.ReadFile(path)
-		require.NoError(t, err)
-		require.Equal(t, line, string(log))
-		require.NoError(t, os.Remove(path))
-	}
-}
-
 // fullPipe is a pipe that takes nothing more.
 func fullPipe(t *testing.T) *os.File {
 	_, w := pipe(t)

@@ -35,7 +35,7 @@ The user is that of the certificate that the file names, or ` + "`--tls-cert`" +
 | 7 | denied: a role or an identity is missing, or TLS is set up wrongly; nothing was changed |
 | 8 | a limit is exceeded; nothing was changed |
 | 9 | an integrity problem was found: damage in a store or a log |
-| 43, 44, 46, 47 | server: directory of the log, home, directory of compressed segments, directory of a witness's tree: missing or not writable |
+| 43, 44, 46, 47 | server: directory of the log, home, directory of compressed segments, directory of head.db: missing or not writable |
 | 45 | server: the store is damaged |
 | 49 | server: the log is damaged |
 | 50 | server: a file of the log is missing, or log or store are another node's |
@@ -62,7 +62,7 @@ func page() string {
 		}
 		fmt.Fprintf(&b, "| `%s` | %s |\n", o.name, strings.NewReplacer("<", "`", ">", "`").Replace(strings.TrimSpace(o.help)))
 	}
-	fmt.Fprintf(&b, "\nKnown and refused, with what to use instead where there is something: %s.\n", strings.Join(missing, ", "))
+	fmt.Fprintf(&b, "\nKnown and refused, with [what to use instead](compatibility.md#command-line): %s.\n", strings.Join(missing, ", "))
 	return b.String()
 }
 

@@ -29,7 +29,7 @@ const (
 	refuseHomeDir    = 44 // home directory missing or not writable
 	refuseStore      = 45 // the store is damaged
 	refuseTLXDir     = 46 // directory of compressed segments missing or not writable
-	refuseHeadDir    = 47 // directory of a witness's tree missing or not writable
+	refuseHeadDir    = 47 // directory of head.db missing or not writable
 	refuseDamaged    = 49 // the log is damaged
 	refuseMissing    = 50 // a file of the log is missing, or the log isn't this node's
 	refuseNewer      = 51 // the cluster or the files are of a newer version, or the log calls a function that this build lacks
@@ -79,7 +79,7 @@ func checkDirs(n *ini.Node) error {
 		{"home", n.Home, refuseHomeDir},
 		{"tlog_dir", n.TLogDir, refuseTLogDir},
 		{"tlx_dir", n.TLXDir, refuseTLXDir},
-		{"head_dir", n.StoreDir(), refuseHeadDir},
+		{"head_dir", n.HeadDir, refuseHeadDir},
 	} {
 		if err := probe(d.path); err != nil {
 			return &refusal{d.code, withFileAdvice(fmt.Errorf("%s of node %s: %w", d.key, n.Name, err))}
@@ -111,6 +111,27 @@ func probe(dir string) error {
 		werr = nil
 	}
 	return errors.Join(werr, f.Sync(), f.Close(), os.Remove(name))
+}
+
+// witnessLink returns where scripts look for a node's store, and the file that it is on a witness.
+func witnessLink(n *ini.Node) (link, head string) {
+	head, _ = filepath.Abs(filepath.Join(n.HeadDir, realnet.HeadFile)) // serverConfig has refused what has none
+	return filepath.Join(n.Home, n.Name+".db"), head
+}
+
+// linkWitnessStore lets scripts find NODE.db on a witness too. The node doesn't need the link.
+func linkWitnessStore(n *ini.Node) {
+	link, head := witnessLink(n)
+	_ = os.Symlink(head, link) // mostly it is there already
+}
+
+// unlinkWitnessStore removes that link from a node that is no witness any more: a collapse would
+// replace the store under it.
+func unlinkWitnessStore(n *ini.Node) {
+	link, _ := witnessLink(n)
+	if to, err := os.Readlink(link); err == nil && filepath.Base(to) == realnet.HeadFile && !n.Witness {
+		_ = os.Remove(link) // checkDirs has seen that home can be written
+	}
 }
 
 // rootWarning warns if root runs a node in another user's home, since that user could not open the

@@ -26,6 +26,7 @@ type remote struct {
 	label string // "node NAME", for errors
 	// release stops the watch of the context.
 	release func() bool
+	redial  func() (*remote, error) // makes another connection to the node
 }
 
 // dialTimeout bounds the attempt to reach one address of a node.
@@ -47,6 +48,7 @@ func dialRemote(ctx context.Context, cfg *ini.Config, n *ini.Node, timeout time.
 			continue
 		}
 		r := &remote{nc: nc, r: bufio.NewReader(nc), label: "node " + n.Name}
+		r.redial = func() (*remote, error) { return dialRemote(ctx, cfg, n, timeout) }
 		r.release = context.AfterFunc(ctx, func() { _ = nc.Close() }) // ends reads and writes
 		if err := r.greet(cfg.ClusterID, timeout); err != nil {
 			r.close()
@@ -143,11 +145,18 @@ func (r *remote) collapse(ctx context.Context, keep int32, step func(done, total
 	return nil
 }
 
-// backup writes the node's backup to w.
-func (r *remote) backup(ctx context.Context, w io.Writer, progress func(done, total int64)) error {
+// backup writes the node's backup to w. A master refuses GET_DB; unless anyMaster is false it is asked
+// again with BACKUP, which older builds don't know.
+func (r *remote) backup(ctx context.Context, w io.Writer, anyMaster bool, progress func(done, total int64)) error {
 	reply, err := r.ask(ctx, wire.OpGetDB, wire.AppendCommand(nil, wire.OpGetDB))
-	var refused *command.Error
-	if errors.As(err, &refused) && refused.Code == command.CodeNotSupported {
+	if anyMaster && reply.Err != nil && reply.Err.Message == wire.MsgOnMaster {
+		if r, err = r.redial(); err != nil {
+			return err
+		}
+		defer r.close()
+		reply, err = r.ask(ctx, wire.OpBackup, wire.AppendCommand(nil, wire.OpBackup))
+	}
+	if reply.Err != nil && reply.Err.Message == wire.MsgOnWitness {
 		return fmt.Errorf("%w; back up a node that has data: arakoon node status lists them", err)
 	}
 	if err != nil {

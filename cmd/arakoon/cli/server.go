@@ -2,10 +2,12 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"syscall"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/nodelog"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/systemd"
 	"github.com/openvstorage/arakoon-go/docs"
 	"github.com/openvstorage/arakoon-go/realnet"
@@ -30,7 +33,8 @@ func (a *app) serverVerb() *cobra.Command {
 		Long: `Run a node in the foreground until SIGTERM or ctrl-C. Log lines go to the sinks of
 the configuration (NODE.log in log_dir), and to the terminal if there is one; those
 that nobody takes are lost. SIGUSR1 and SIGHUP read the log level again and open the
-log files anew; SIGQUIT logs what every goroutine does. A node that refuses to start
+log files anew; SIGUSR2 writes the crash log; SIGQUIT logs what every goroutine does.
+A ctrl-C during the stop cuts it short. A node that refuses to start
 says why and ends with one of Arakoon's exit codes: 43 and 44 for directories, 49 and
 50 for the log, 66 for the configuration.
 
@@ -65,6 +69,11 @@ type nodeOptions struct {
 	single   bool   // the file is that of a state directory
 	without  []string
 	terminal bool // log lines go to standard error too
+	arakoon  bool // started in Arakoon's form: its log lines have that too, and nodes that its file gains are let in
+	autofix  bool
+	// chore is done in place of serving clients, by a node that speaks only to onlyPeer ("": to all).
+	chore    func(ctx context.Context, s *realnet.Server) error
+	onlyPeer string
 }
 
 // isTerminal reports whether somebody reads w as it is written.
@@ -94,15 +103,19 @@ func (a *app) runNode(o *nodeOptions) error {
 	if err != nil {
 		return err
 	}
-	defer log.close()
+	defer log.Close()
 	if text := rootWarning(n); text != "" {
 		fmt.Fprintln(a.stderr, "warning: "+text)
 		log.Warn(text)
 	}
 	// Before the start, so that no signal is lost.
 	signals := make(chan os.Signal, 4)
-	signal.Notify(signals, syscall.SIGTERM, os.Interrupt, syscall.SIGUSR1, syscall.SIGHUP, syscall.SIGQUIT)
+	signal.Notify(signals, syscall.SIGTERM, os.Interrupt, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGHUP, syscall.SIGQUIT)
 	defer signal.Stop(signals)
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM) // for good: scripts repeat it, also while the last lines are written
+	if o.autofix {
+		log.Info("-autofix is not needed: every start cuts a torn end of the log, and needs no close marker")
+	}
 	for _, w := range warnings {
 		log.Warn(w.Text, "file", w.File, "line", w.Line)
 	}
@@ -112,20 +125,36 @@ func (a *app) runNode(o *nodeOptions) error {
 	}
 	rc.Functions = a.functions
 	if err := realnet.FitProcess(&rc); err != nil {
-		log.fatal("node does not start", "reason", err)
+		log.Fatal("node does not start", "reason", err)
 		return startError(cfg, n, err)
 	}
+	unlinkWitnessStore(n)
 	server, err := realnet.Start(rc)
 	if err != nil {
 		err = startError(cfg, n, err)
-		log.fatal("node does not start", "reason", err)
+		log.Fatal("node does not start", "reason", err)
 		return err
+	}
+	if o.arakoon && n.Witness {
+		linkWitnessStore(n)
+	}
+	if o.chore != nil {
+		return a.doChore(server, o.chore)
+	}
+	if o.arakoon {
+		go welcomeNewcomers(server, cfg)
 	}
 	if o.single && len(cfg.Nodes) == 1 {
 		a.introduce(cfg, n)
 	}
 	a.repeatEarlySignal(signals)
 	return a.serve(server, log, o, signals)
+}
+
+// doChore does it and stops the node, also after a failure or a signal.
+func (a *app) doChore(server *realnet.Server, chore func(context.Context, *realnet.Server) error) error {
+	err := chore(a.ctx, server)
+	return errors.Join(err, stop(server, nil))
 }
 
 // repeatEarlySignal passes on a signal that came while the configuration was read. It ended only
@@ -136,12 +165,12 @@ func (a *app) repeatEarlySignal(signals chan<- os.Signal) {
 	}
 }
 
-func (a *app) openNodeLog(n *ini.Node, o *nodeOptions) (*nodeLog, error) {
+func (a *app) openNodeLog(n *ini.Node, o *nodeOptions) (*nodelog.Log, error) {
 	terminal := a.stderr
 	if !o.terminal {
 		terminal = nil
 	}
-	log, err := openLog(n, terminal, a.stdout)
+	log, err := nodelog.Open(n, nodelog.Options{Stdout: a.stdout, Terminal: terminal, Arakoon: o.arakoon})
 	if err != nil {
 		return nil, &refusal{refuseConfigured, withFileAdvice(fmt.Errorf("problem: log of node %s: %w", n.Name, err))}
 	}
@@ -150,7 +179,7 @@ func (a *app) openNodeLog(n *ini.Node, o *nodeOptions) (*nodeLog, error) {
 
 // serverConfig is what the node is started with. Paths of the file count from
 // the working directory.
-func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodeLog) (realnet.Config, error) {
+func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodelog.Log) (realnet.Config, error) {
 	c := realnet.Config{
 		ClusterID: cfg.ClusterID, ClusterIncarnation: cfg.ClusterIncarnation, Name: n.Name, Release: docs.Version(),
 		LeasePeriod: cfg.LeasePeriod, BootstrapWithout: o.without, ReadOnly: cfg.ReadOnly,
@@ -159,6 +188,8 @@ func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodeLog) (r
 		StoreCache: n.StoreCache, StoreFile: n.StoreFile(),
 		CheckpointEntries: cfg.CheckpointEntries, CheckpointBytes: cfg.CheckpointBytes, CheckpointPeriod: cfg.CheckpointPeriod,
 		RetentionBytes: cfg.RetentionBytes, RetentionEntries: cfg.RetentionEntries, NoCompression: n.NoCompression,
+		HeadThrottling: n.HeadThrottling, MaxValueBytes: cfg.MaxValueBytes, Reporting: n.Reporting, LogComponents: true,
+		CatchUpOnly: o.chore != nil, OnlyPeer: o.onlyPeer,
 	}
 	if t := &cfg.TLS; n.TLSCert != "" {
 		c.TLS = realnet.TLS{Paths: certs.Paths{CA: t.CA, Cert: n.TLSCert, Key: n.TLSKey}, Protocol: t.Protocol, Optional: t.Optional,
@@ -170,30 +201,56 @@ func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodeLog) (r
 	for _, d := range []struct {
 		path string
 		to   *string
-	}{{n.Home, &c.Home}, {n.TLogDir, &c.TLogDir}, {n.TLXDir, &c.TLXDir}, {n.StoreDir(), &c.StoreDir}} {
+	}{{n.Home, &c.Home}, {n.TLogDir, &c.TLogDir}, {n.TLXDir, &c.TLXDir}, {n.StoreDir(), &c.StoreDir}, {n.HeadDir, &c.HeadDir}} {
 		abs, err := filepath.Abs(d.path)
 		if err != nil {
 			return c, err
 		}
 		*d.to = abs
 	}
-	for i := range cfg.Nodes {
-		m := &cfg.Nodes[i]
-		c.Nodes = append(c.Nodes, peer.Node{Name: m.Name, IPs: m.IPs, ClientPort: m.ClientPort, MessagingPort: m.MessagingPort,
-			AdminPort: m.AdminPort, AdminIP: m.AdminIP, Datacentre: m.Datacentre, Learner: m.Learner, Witness: m.Witness})
-	}
+	c.Nodes = peerNodes(cfg)
 	return c, nil
 }
 
+func peerNodes(cfg *ini.Config) (nodes peer.Nodes) {
+	for i := range cfg.Nodes {
+		m := &cfg.Nodes[i]
+		nodes = append(nodes, peer.Node{Name: m.Name, IPs: m.IPs, ClientPort: m.ClientPort, MessagingPort: m.MessagingPort,
+			AdminPort: m.AdminPort, AdminIP: m.AdminIP, Datacentre: m.Datacentre, Learner: m.Learner, Witness: m.Witness})
+	}
+	return nodes
+}
+
+// welcomeNewcomers looks at the file once a second, until the node ends, and lets in the nodes that it
+// has gained. A file that is wrong, as while somebody writes it, changes nothing.
+func welcomeNewcomers(server *realnet.Server, started *ini.Config) {
+	welcomed := peerNodes(started)
+	for tick := time.Tick(time.Second); ; {
+		select {
+		case <-tick:
+		case <-server.Done():
+			return
+		}
+		cfg, _, err := ini.Load(started.File)
+		if err != nil || cfg.ClusterID != started.ClusterID {
+			continue
+		}
+		if nodes := peerNodes(cfg); !reflect.DeepEqual(nodes, welcomed) && server.Welcome(nodes) == nil {
+			welcomed = nodes
+		}
+	}
+}
+
 // serve waits for the end.
-func (a *app) serve(server *realnet.Server, log *nodeLog, o *nodeOptions, signals <-chan os.Signal) error {
+func (a *app) serve(server *realnet.Server, log *nodelog.Log, o *nodeOptions, signals <-chan os.Signal) error {
 	stopping := systemd.Announce(server.Status, log.Logger)
 	for {
 		select {
 		case <-server.Done():
 			stopping()
 			err := server.Err()
-			log.fatal("node ends by itself", "reason", err)
+			log.Fatal("node ends by itself", "reason", err)
+			writeCrashLog(log)
 			return endError(o.name, err)
 		case s := <-signals:
 			if !isStopSignal(s) {
@@ -203,10 +260,10 @@ func (a *app) serve(server *realnet.Server, log *nodeLog, o *nodeOptions, signal
 			stopping()
 			fmt.Fprintln(a.stdout, "got "+signalName(s))
 			if err := stop(server, signals); err != nil {
-				log.fatal("node did not stop cleanly", "reason", err)
+				log.Fatal("node did not stop cleanly", "reason", err)
 				return err
 			}
-			log.fatal("node stopped; everything seems OK")
+			log.Fatal("node stopped; everything seems OK")
 			return nil
 		}
 	}
@@ -215,7 +272,8 @@ func (a *app) serve(server *realnet.Server, log *nodeLog, o *nodeOptions, signal
 // stopTimeout bounds a clean stop: management scripts kill after 10 s.
 const stopTimeout = 7 * time.Second
 
-// stop ends the node cleanly; a second signal leaves out what can be left out.
+// stop ends the node cleanly; a SIGINT meanwhile leaves out what can be left out. A further SIGTERM
+// doesn't: management scripts send one after the other.
 func stop(server *realnet.Server, signals <-chan os.Signal) error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
@@ -225,7 +283,7 @@ func stop(server *realnet.Server, signals <-chan os.Signal) error {
 		for {
 			select {
 			case s := <-signals:
-				if isStopSignal(s) {
+				if s == os.Interrupt {
 					cancel()
 				}
 			case <-ended:
@@ -240,13 +298,31 @@ func stop(server *realnet.Server, signals <-chan os.Signal) error {
 func isStopSignal(s os.Signal) bool { return s == syscall.SIGTERM || s == os.Interrupt }
 
 // handleSignal does what the other signals ask for.
-func handleSignal(s os.Signal, log *nodeLog, o *nodeOptions) {
-	if s == syscall.SIGQUIT {
-		stacks := make([]byte, spoolBytes/4)
+func handleSignal(s os.Signal, log *nodelog.Log, o *nodeOptions) {
+	switch s {
+	case syscall.SIGQUIT:
+		stacks := make([]byte, nodelog.SpoolBytes/4)
 		log.Warn("got QUIT: this is what every goroutine does", "stacks", string(stacks[:runtime.Stack(stacks, true)]))
-		return
+	case syscall.SIGUSR2:
+		writeCrashLog(log)
+	default:
+		reload(log, o)
 	}
-	reload(log, o)
+}
+
+// crashLogTimeout is how long a node waits for its crash log: that disk may be why it ends.
+const crashLogTimeout = time.Second
+
+func writeCrashLog(log *nodelog.Log) {
+	written := make(chan error, 1)
+	go func() { written <- log.WriteCrashLog() }()
+	select {
+	case err := <-written:
+		if err != nil {
+			log.Error("the crash log could not be written", "reason", err)
+		}
+	case <-time.After(crashLogTimeout):
+	}
 }
 
 func signalName(s os.Signal) string {
@@ -257,8 +333,8 @@ func signalName(s os.Signal) string {
 }
 
 // reload reads the log level anew and opens the log files anew.
-func reload(log *nodeLog, o *nodeOptions) {
-	if err := log.reopen(); err != nil {
+func reload(log *nodelog.Log, o *nodeOptions) {
+	if err := log.Reopen(); err != nil {
 		log.Error("log files could not be opened anew", "reason", err)
 	}
 	cfg, _, err := ini.Load(o.config)
@@ -266,6 +342,6 @@ func reload(log *nodeLog, o *nodeOptions) {
 		log.Error("configuration not read again; the log level stays", "reason", err)
 		return
 	}
-	log.level.Set(cfg.Node(o.name).LogLevel)
-	log.Info("log files opened anew, log level read again", "level", levelName(cfg.Node(o.name).LogLevel))
+	log.SetLevels(cfg.Node(o.name))
+	log.Info("log files opened anew, log level read again", "level", nodelog.LevelName(cfg.Node(o.name).LogLevel))
 }

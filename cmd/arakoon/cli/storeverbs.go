@@ -10,6 +10,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/offline"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/realnet"
 )
 
 // storeVerb is the parent of what looks at a store's file.
@@ -81,11 +82,24 @@ func (a *app) openStore(args []string, node string) (storeFile, error) {
 	if err != nil {
 		return storeFile{}, err
 	}
-	if running {
+	d, err := offline.Open(dir, "")
+	if err != nil {
+		return storeFile{}, err
+	}
+	if running && !isWholeCopy(dir, name) {
+		d.Close()
 		return storeFile{}, fmt.Errorf("a node runs on %s and changes the store meanwhile: stop it, or look at a backup", dir)
 	}
-	d, err := offline.Open(dir, "")
-	return storeFile{d, name}, err
+	return storeFile{d, name}, nil
+}
+
+// isWholeCopy reports whether a file is a head.db that a node replaces as a whole, unlike a witness's.
+func isWholeCopy(dir, name string) bool {
+	if name != realnet.HeadFile {
+		return false
+	}
+	s, err := offline.DescribeStore(filepath.Join(dir, name))
+	return err == nil && s.Copied
 }
 
 // storeError gives a file that is no store, or a damaged one, its exit code.

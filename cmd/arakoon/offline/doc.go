@@ -4,5 +4,5 @@
 // needs no right to write.
 //
 // Read disk.go (the directory), content.go (one copy-on-write file), then running.go (whether a
-// node has locked the directory).
+// node has locked the directory) and store.go (what a store's file holds).
 package offline

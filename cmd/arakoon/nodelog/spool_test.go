@@ -1,4 +1,4 @@
-package cli
+package nodelog
 
 import (
 	"bytes"
@@ -24,7 +24,7 @@ func (s *stuck) Write(p []byte) (int, error) {
 // Limit: text that waits for an output of a node
 func TestSpool_LosesWhatDoesNotFit(t *testing.T) {
 	to := &stuck{asked: make(chan struct{}, 10), goOn: make(chan struct{})}
-	s := newSpool(to)
+	s := NewSpool(to)
 	write := func(text string) {
 		n, err := s.Write([]byte(text))
 		require.NoError(t, err)
@@ -33,7 +33,7 @@ func TestSpool_LosesWhatDoesNotFit(t *testing.T) {
 	write("first\n")
 	<-to.asked // and now it waits
 	line := strings.Repeat("x", 1023) + "\n"
-	for range spoolBytes / len(line) {
+	for range SpoolBytes / len(line) {
 		write(line)
 	}
 	write("one too many\n")
@@ -41,8 +41,8 @@ func TestSpool_LosesWhatDoesNotFit(t *testing.T) {
 	close(to.goOn)
 	<-to.asked // all that waited is taken
 	write("last\n")
-	endSpools(s)
-	want := "first\n" + strings.Repeat(line, spoolBytes/len(line)) +
+	EndSpools(s)
+	want := "first\n" + strings.Repeat(line, SpoolBytes/len(line)) +
 		`{"level":"warning","msg":"lines are missing here: nobody took them","lines":2}` + "\nlast\n"
 	require.Equal(t, want, to.String())
 }
