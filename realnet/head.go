@@ -22,7 +22,10 @@ import (
 const HeadFile = "head.db"
 
 // errNoSpace ends a copy that would take the space that log and store may need.
-var errNoSpace = errors.New("it would take more than half of what is free on its disk")
+var errNoSpace = errors.New("it must leave half of what is free on its disk, and space for some files of the log")
+
+// headSpareSegments is how many files of the log must fit beside head.db, so that no update is refused for it.
+const headSpareSegments = 4
 
 // keepsHead reports whether the node has a head.db beside its store.
 func (c *Config) keepsHead() bool { return c.HeadDir != "" && c.StoreFile != HeadFile }
@@ -50,10 +53,7 @@ func (s *Server) WriteHead(cancel <-chan struct{}, progress func(part float64)) 
 }
 
 func (s *Server) writeHead(cancel <-chan struct{}, progress func(part float64)) error {
-	d, err := osdisk.New(s.cfg.resolve(s.cfg.HeadDir))
-	if err != nil {
-		return err
-	}
+	d := s.headDisk
 	e, size, err := s.exportStore(cancel)
 	if err != nil {
 		return err
@@ -63,7 +63,8 @@ func (s *Server) writeHead(cancel <-chan struct{}, progress func(part float64)) 
 	if err != nil {
 		return err
 	}
-	if s.Status().DiskLow || uint64(size) > free/2 {
+	spare := max(free/2, headSpareSegments*uint64(s.segmentBytes))
+	if s.Status().DiskLow || uint64(size)+spare > free {
 		return errNoSpace
 	}
 	if err := s.setForeignHeadAside(d); err != nil {
@@ -75,7 +76,7 @@ func (s *Server) writeHead(cancel <-chan struct{}, progress func(part float64)) 
 		copied += bytes
 		pause(cancel, time.Duration(float64(time.Since(began))*s.cfg.HeadThrottling))
 		began = time.Now()
-		if left, err := d.Free(); err == nil && left < free/2 {
+		if left, err := d.Free(); err == nil && left < spare {
 			return errNoSpace
 		}
 		return goneErr(cancel)
@@ -123,15 +124,21 @@ func (s *Server) setHeadAside(d disk.Disk, why string) error {
 	return errors.Join(d.Rename(HeadFile, aside), d.SyncDir("."))
 }
 
-// prepareStore deals with a head.db that has outlived the node's home, and reports whether the store
-// was made from it. The store's directory must be locked.
+// prepareStore opens the directory of head.db, deals with one that has outlived the node's home, and reports
+// whether the store was made from it. The store's directory must be locked.
 func (s *Server) prepareStore() (fromHead bool, err error) {
 	c := &s.cfg
 	if c.StoreFile == HeadFile && c.resolve(c.StoreDir) != c.resolve("") {
 		return false, s.dropOldWitnessStore()
 	}
+	if !c.keepsHead() {
+		return false, nil
+	}
+	if s.headDisk, err = osdisk.New(c.resolve(c.HeadDir)); err != nil {
+		return false, err
+	}
 	names, err := s.storeDisk.List(".")
-	if err != nil || !c.keepsHead() || slices.Contains(names, c.StoreFile) {
+	if err != nil || slices.Contains(names, c.StoreFile) {
 		return false, err
 	}
 	switch err := s.copyHeadToStore(); {
@@ -158,11 +165,7 @@ func (s *Server) dropOldWitnessStore() error {
 // any store that has outlived its log, and is held against the cluster by the same rules. A backup
 // lacks the users, and may have been edited.
 func (s *Server) copyHeadToStore() error {
-	d, err := osdisk.New(s.cfg.resolve(s.cfg.HeadDir))
-	if err != nil {
-		return err
-	}
-	head, err := kvstore.Open(kvstore.Options{Disk: d, Path: HeadFile})
+	head, err := kvstore.Open(kvstore.Options{Disk: s.headDisk, Path: HeadFile})
 	if err != nil {
 		return err
 	}

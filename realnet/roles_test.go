@@ -88,6 +88,7 @@ var verbs = []verb{
 	}},
 	{"count", read, 0, func(_, _ string) (wire.Op, []byte) { return querying(command.KeyCount{}) }},
 	{"backup", read, 0, ordering(wire.OpGetDB)},
+	{"backup of a master", read, 0, ordering(wire.OpBackup)},
 	{"set", write, 2, func(p, _ string) (wire.Op, []byte) { return updating(command.Set{Key: p + "k"}) }},
 	{"confirm", write, 2, func(p, _ string) (wire.Op, []byte) { return updating(command.Confirm{Key: p + "k"}) }},
 	{"delete", write, 2, func(p, _ string) (wire.Op, []byte) { return updating(command.Delete{Key: p + "k"}) }},
@@ -175,7 +176,7 @@ func (s *rawSession) ask(t *testing.T, op wire.Op, request []byte) wire.Reply {
 	s.send(t, request)
 	reply, err := wire.ReadReply(s.reader, op)
 	require.NoError(t, err)
-	if reply.Err == nil && op == wire.OpGetDB {
+	if reply.Err == nil && (op == wire.OpGetDB || op == wire.OpBackup) {
 		reply.Bytes = make([]byte, reply.Count)
 		_, err = io.ReadFull(s.reader, reply.Bytes)
 		require.NoError(t, err)

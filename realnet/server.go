@@ -39,12 +39,14 @@ type Server struct {
 
 	protection *protection
 
-	logDisk   disk.Disk
-	storeDisk disk.Disk
-	storeLock disk.Unlocker // nil: the log has it
-	backups   *backups
-	headTurn  chan struct{} // holds a value while head.db is written
-	endLog    func()        // writes the last lines
+	logDisk      disk.Disk
+	storeDisk    disk.Disk
+	storeLock    disk.Unlocker // nil: the log has it
+	headDisk     disk.Disk     // nil: the node keeps no head.db
+	segmentBytes int64         // at which a file of the log is full
+	backups      *backups
+	headTurn     chan struct{} // holds a value while head.db is written
+	endLog       func()        // writes the last lines
 
 	clientAddrs, peerAddrs []net.Addr
 
@@ -138,6 +140,7 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 	if err != nil {
 		return nil, errors.Join(err, s.store.Close())
 	}
+	s.segmentBytes = segment
 	r, err := replica.Open(replica.Config{
 		Core: s.cfg.coreConfig(binary.LittleEndian.Uint64(seed[:])), Dir: ".",
 		TLogMaxSize: segment, TLogMaxEntries: s.cfg.TLogMaxEntries, Preallocate: min(preallocate, segment/4),

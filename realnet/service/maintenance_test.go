@@ -7,6 +7,7 @@ import (
 	"net"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,11 +23,12 @@ import (
 // maintenanceBackend is a fakeBackend whose files the test looks after.
 type maintenanceBackend struct {
 	*fakeBackend
-	step    func(replica.Progress) // of the collapse
-	ordered chan string
-	ends    chan error // what the next order ends with
-	dump    string     // the backup
-	copying chan bool  // if set, a backup tells when it begins (true), and goes on until it is given up (false)
+	step         func(replica.Progress) // of the collapse
+	ordered      chan string
+	begun, ended atomic.Int32 // pieces of maintenance
+	ends         chan error   // what the next order ends with
+	dump         string       // the backup
+	copying      chan bool    // if set, a backup tells when it begins (true), and goes on until it is given up (false)
 }
 
 func newMaintenanceBackend(t *testing.T) *maintenanceBackend {
@@ -41,6 +43,11 @@ func (c *maintenanceBackend) order(what string, done func(error)) {
 }
 
 func (c *maintenanceBackend) Checkpoint(done func(error)) { c.order("checkpoint", done) }
+
+func (c *maintenanceBackend) BeginMaintenance() func() {
+	c.begun.Add(1)
+	return func() { c.ended.Add(1) }
+}
 
 func (c *maintenanceBackend) Shrink(done func(error)) { c.order("shrink", done) }
 
@@ -114,6 +121,7 @@ func TestMaintenance_WaitsForTheNode(t *testing.T) {
 	p.Send(wire.AppendCopyDBToHead(nil, 2))
 	require.Nil(t, p.Receive(wire.OpCopyDBToHead).Err)
 	require.Equal(t, "collapse to ii", <-c.ordered)
+	require.Equal(t, [2]int32{3, 3}, [2]int32{c.begun.Load(), c.ended.Load()}, "all but the flush let a preferred node come back")
 	c.ends <- errors.New("the disk is full")
 	c.refusedWith(nil, wire.AppendCommand(nil, wire.OpFlushStore), command.CodeUnknownFailure, "the disk is full")
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -70,7 +71,7 @@ func TestManaged_ADetachedNodeWithALowerLimitAndNoNursery(t *testing.T) {
 	m.await("--set k "+strings.Repeat("x", 1023), "")
 	m.says(2, "--set k "+strings.Repeat("x", 1024), "unknown failure")
 
-	c := nettest.Connect(t, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: m.ports[0]})
+	c := m.connect(0)
 	for _, op := range []wire.Op{wire.OpGetNurseryCfg, wire.OpGetRouting} {
 		c.Send(wire.AppendCommand(nil, op))
 		require.Equal(t, &command.Error{Code: command.CodeNotFound, Message: "Not_found"}, c.Receive(op).Err)
@@ -131,8 +132,8 @@ func TestManaged_Maintenance(t *testing.T) {
 	m.says(0, "--benchmark -scenario set_tx -max_n 100 -tx_size 4 -value_size 8000", "")
 	m.await("--statistics", `node_is: n0=\d\d+ n1=\d\d+ n2=\d\d+ n3=\d\d+\n`)
 	m.says(0, "member ls", "3 of 3 vote")
-	for _, name := range []string{"n1", "n2", "n3"} {
-		m.await("--node-state "+name, "^Slave_steady_state\n")
+	for k := 1; k < 4; k++ {
+		m.awaitFollowing(k)
 	}
 	for _, line := range []string{"--optimize-db %s", "--defrag-db %s", "--copy-db-to-head %s 1", "--backup-db %s copy"} {
 		m.says(2, fmt.Sprintf(line, m.at(0)), wire.MsgOnMaster)
@@ -141,8 +142,7 @@ func TestManaged_Maintenance(t *testing.T) {
 	m.says(0, "node backup n0 old.db", "")
 
 	m.awaitEqual()
-	m.says(0, "--copy-db-to-head "+m.at(2)+" 2", "^$")
-	require.Len(t, m.logFiles(2), 2)
+	m.shortens("--copy-db-to-head "+m.at(2)+" 2", 2, 2)
 	m.says(0, "--verify-db n2/head/head.db", "^100 keys")
 	m.says(0, "--delete-prefix 0", "^100\n")
 	m.fill(3)
@@ -152,8 +152,7 @@ func TestManaged_Maintenance(t *testing.T) {
 	require.Less(t, len(readFile(t, "n2/db/n2.db")), before/10)
 
 	m.injectsAsHead()
-	m.says(0, "--collapse-local n1 1", "^$")
-	require.Len(t, m.logFiles(1), 1)
+	m.shortens("--collapse-local n1 1", 1, 1)
 	require.NoError(t, os.WriteFile("n0/head/head.db", []byte("of the OCaml Arakoon"), 0o600))
 	m.says(0, "--collapse-remote "+m.at(0)+" 1", "^$")
 	m.says(0, "--verify-db n0/head/head.db", "^4 keys")
@@ -164,7 +163,7 @@ func TestManaged_Maintenance(t *testing.T) {
 	m.wipe(1)
 	m.start(1)
 	m.awaitLog(1, "an old head.db is moved aside")
-	m.await("--node-state n1", "^Slave_steady_state\n")
+	m.awaitFollowing(1)
 
 	m.says(0, "--collapse-local n3 1", "^$")
 	m.stop(3)
@@ -173,6 +172,30 @@ func TestManaged_Maintenance(t *testing.T) {
 	m.start(3)
 	m.awaitLog(3, "it was made from head.db")
 	m.awaitEqual()
+}
+
+// shortens wants so many files of a node's log to be left. What the learner has just fetched stays for a moment.
+func (m *managed) shortens(line string, k, files int) {
+	m.t.Helper()
+	require.Eventually(m.t, func() bool {
+		code, out := m.call(line)
+		return code == 0 && out == "" && len(m.logFiles(k)) == files
+	}, nettest.Patience, 200*time.Millisecond, line)
+}
+
+// awaitFollowing waits until a node is steady, and names n0 as the master.
+func (m *managed) awaitFollowing(k int) {
+	m.t.Helper()
+	m.await(fmt.Sprint("--node-state n", k), "^Slave_steady_state\n")
+	c := m.connect(k)
+	nettest.Eventually(m.t, "the master's name", func() bool {
+		c.Send(wire.AppendCommand(nil, wire.OpWhoMaster))
+		return string(c.Receive(wire.OpWhoMaster).Option.Bytes) == "n0"
+	})
+}
+
+func (m *managed) connect(k int) *nettest.RawClient {
+	return nettest.Connect(m.t, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: m.ports[2*k]})
 }
 
 // awaitEqual waits until --inspect-cluster finds equal stores on n0, n2 and n3.
@@ -210,6 +233,7 @@ func TestManaged_GrowsByItsFiles(t *testing.T) {
 	out, err := exec.Command("arakoon", "--node", "n1", "-catchup-only", "-source-node", "n0").CombinedOutput()
 	require.NoError(t, err, string(out))
 	m.says(0, "--verify-db n1/db/n1.db", "^25 keys")
+	m.says(0, "member ls", "1 of 1 vote")
 	m.stop(0)
 	m.start(0)
 	m.start(1)

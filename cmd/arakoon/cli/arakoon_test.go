@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
 
 // TestArakoonOptionsAreWhole: each option has either a meaning or a reason why
@@ -45,6 +47,14 @@ func TestParseArakoonGoesFromLeftToRight(t *testing.T) {
 	call, err = parseArakoon([]string{"--set", "--get", "-config"})
 	require.NoError(t, err)
 	require.Equal(t, []string{"--get", "-config"}, call.args)
+}
+
+func TestParseArakoonTurnsTLSOn(t *testing.T) {
+	call, err := parseArakoon(strings.Fields("--ping ricky 127.0.0.1 4000 -tls-ca-cert ca -tls-cert c -tls-key k"))
+	require.NoError(t, err)
+	cfg, _, err := call.cluster()
+	require.NoError(t, err)
+	require.Equal(t, ini.TLS{CA: "ca", Cert: "c", Key: "k", Service: true, AnyNode: true}, cfg.TLS)
 }
 
 func TestArakoonFormIsToldByTheFirstArgument(t *testing.T) {

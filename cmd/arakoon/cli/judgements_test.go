@@ -46,7 +46,7 @@ var judgements = map[string][]judgement{
 		{"--node -autofix", same, "TestManaged_SignalsAndLogs"},
 		{"-daemonize", same, "TestManaged_ADetachedNodeWithALowerLimitAndNoNursery"},
 		{"-catchup-only -source-node", same, "TestManaged_GrowsByItsFiles"},
-		{"-tls-ca-cert -tls-cert -tls-key", same, "TestArakoonOptionsAreWhole, TestSecurity_ANewClusterARollAndAReader"},
+		{"-tls-ca-cert -tls-cert -tls-key", same, "TestParseArakoonTurnsTLSOn"},
 		{"-tls-version", safer, "the lowest version to speak, and 1.2 unless it is given"},
 		{"--benchmark -max_n -key_size -value_size -tx_size -n_clients -scenario --dump-store -dump-values --inspect-store " +
 			"--collapse-local", same,

@@ -62,7 +62,7 @@ func (m *managed) addNode(section string) {
 		text += fmt.Sprintf("[n%d]\nip = 127.0.0.1\nclient_port = %d\nmessaging_port = %d\nhome = n%[1]d/db\nlog_dir = n%[1]d/log\ntlf_dir = n%[1]d/tlf\n"+
 			"head_dir = n%[1]d/head\nlog_level = debug\n%[4]s\n", k, m.ports[2*k], m.ports[2*k+1], more)
 	}
-	text += fmt.Sprintf("[global]\ncluster = %s\ncluster_id = ricky\nlease_period = 1\nmaster = n0\ntlog_max_entries = 10\ntlog_max_size = 1000000\nstore_cache = 4 MiB\n%s\n",
+	text += fmt.Sprintf("[global]\ncluster = %s\ncluster_id = ricky\nlease_period = 3\nmaster = n0\ntlog_max_entries = 10\ntlog_max_size = 1000000\nstore_cache = 4 MiB\n%s\n",
 		strings.Join(names, ","), m.global)
 	require.NoError(m.t, os.WriteFile(managedFile, []byte(text), 0o600))
 }

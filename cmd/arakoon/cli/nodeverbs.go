@@ -176,7 +176,8 @@ func (a *app) nodeCollapseVerb() *cobra.Command {
 		Long: `Write what a node has applied to its store, then remove all but --leave files of its
 log, whatever its retention says; files that it still needs stay. Nodes remove files
 by themselves; this verb is for a disk that must have room now. A node that is away
-meanwhile catches up by a snapshot instead of the log.`,
+meanwhile catches up by a snapshot instead of the log. Where the disk has room to
+spare, a copy of the store is left as head.db; only a witness needs that file.`,
 		Example: "  arakoon node collapse arakoon_0 --leave 1",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

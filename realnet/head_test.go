@@ -1,0 +1,52 @@
+package realnet
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/kvstore"
+)
+
+// Limit: disk space for `head.db`
+func TestHead_IsLeftOutWhereTheDiskLacksRoom(t *testing.T) {
+	tr := newTrio(t, 1, func(_ int, c *Config) { c.HeadDir, c.TLogMaxSize = t.TempDir(), 1<<20 })
+	tr.write(0, 10)
+	s := tr.servers[0]
+	for capacity, files := range map[int64]int{headSpareSegments << 20: 0, 2 * headSpareSegments << 20: 1} {
+		s.headDisk = simdisk.NewMem(capacity)
+		require.NoError(t, s.WriteHead(nil, func(float64) {}))
+		names, err := s.headDisk.List(".")
+		require.NoError(t, err)
+		require.Len(t, names, files)
+	}
+	tr.stop(0)
+	require.Contains(t, tr.logs.String(), "head.db is left out for lack of room")
+}
+
+func TestHead_OfAnotherClusterIsRefused(t *testing.T) {
+	var heads []string
+	var tr *trio
+	for range 2 {
+		if tr != nil {
+			require.NoError(t, tr.client.Close())
+		}
+		tr = newTrio(t, 1, func(_ int, c *Config) { c.HeadDir = t.TempDir() })
+		tr.write(0, 1)
+		tr.write(1, 2) // behind the entry with the addresses, which names the cluster
+		require.NoError(t, tr.servers[0].WriteHead(nil, func(float64) {}))
+		tr.stop(0)
+		heads = append(heads, tr.configs[0].HeadDir)
+	}
+	c, store := tr.configs[0], filepath.Join(tr.configs[0].Home, "n0.db")
+	require.NoError(t, os.Remove(store))
+	c.HeadDir = heads[0]
+	_, err := Start(c)
+	require.ErrorIs(t, err, kvstore.ErrForeign)
+	require.NoFileExists(t, store)
+	tr.start(0)
+	tr.converged(2)
+}
