@@ -30,6 +30,7 @@ type Cluster struct {
 	// What the supervisor, outside the bubble, shares with it.
 	progress atomic.Int64 // the virtual time of the loop's last turn
 	bubble   atomic.Int64
+	over     atomic.Bool   // the seed has ended
 	trouble  chan string   // why the seed can't end
 	never    chan struct{} // nothing is ever sent
 

@@ -96,6 +96,9 @@ func (e *conn) Write(p []byte) (int, error) {
 	case e.broken:
 		return 0, errReset
 	}
+	if e == e.atNode && e.tap.oldest() != nil && len(p) > 0 {
+		e.tap.writes = append(e.tap.writes, write{len(p), e.c.history.answering, e.process.Reads().Applied()})
+	}
 	e.written, e.unread = append(e.written, p...), e.unread+len(p)
 	e.flushSoon()
 	return len(p), nil

@@ -23,7 +23,8 @@
 //   - Leave no goroutine behind. End them by t.Context().
 //
 // A test that breaks a rule doesn't hang: it fails with the lines in question, and the way out. Inside
-// the function t.Run, t.Parallel and synctest.Wait can't be used.
+// the function t.Run, t.Parallel and synctest.Wait can't be used, and clients, contexts and channels must
+// not cross its border, in either direction.
 //
 // # Same seed, same run
 //

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -17,8 +19,26 @@ const failsVariable = "ARAKOON_SIMTEST_FAILS"
 // none does. It returns what Run has printed. That shows that a test is able to fail.
 //
 // A failed test can't be made to pass, so the seeds run in a second process of the test binary, where
-// the test starts again from its first line. Only the first call of Fails in a test counts.
+// the test starts again from its first line. So a test can call Fails only once; subtests count each.
 func Fails(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) (report string) {
+	t.Helper()
+	if _, again := failsCalled.LoadOrStore(t, true); again {
+		t.Fatal("simtest: a test can call Fails only once: give each call a subtest")
+	}
+	t.Cleanup(func() { failsCalled.Delete(t) })
+	if report = failure(t, cfg, program); brokenRule.MatchString(report) {
+		t.Fatal("simtest: the test has failed because it breaks a rule of virtual time, not because a bug was caught")
+	}
+	return report
+}
+
+var (
+	failsCalled sync.Map // the running tests that have called Fails
+	brokenRule  = regexp.MustCompile(`simtest: (goroutines|virtual time stands still)`)
+)
+
+// failure returns the report of a seed that fails for whatever reason.
+func failure(t *testing.T, cfg Config, program func(*testing.T, *Cluster)) string {
 	t.Helper()
 	if os.Getenv(failsVariable) == t.Name() {
 		Run(t, cfg, program)
@@ -30,7 +50,7 @@ func Fails(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) (re
 	case err == nil:
 		t.Fatal("simtest: the program was expected to fail, and passes with every seed")
 	case !errors.As(err, new(*exec.ExitError)) || !strings.Contains(report, replayHeading):
-		t.Fatal("simtest: the test has failed for another reason than a seed: ", err)
+		t.Fatal("simtest: the test has failed for another reason than a seed:", err)
 	}
 	return report
 }

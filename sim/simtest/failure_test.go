@@ -43,12 +43,12 @@ func TestMistakesAreExplained(t *testing.T) {
 			set := func() { mu.Lock(); defer mu.Unlock(); _ = k.Nop(t.Context()) }
 			go set()
 			set()
-		}, `waits for a sync.Mutex:\s+sync.Mutex.Lock:\s+\S+failure_test.go:\d+ .*Its holder .*failure_test.go:\d+ .*Next: unlock`},
+		}, `waits for a sync.Mutex.*:\s+sync.Mutex.Lock:\s+\S+failure_test.go:\d+ .*Its holder .*failure_test.go:\d+ .*Next: unlock`},
 		"channel": {func(*testing.T, *Cluster) { <-outsideTheBubble }, `from outside the test:.*failure_test.go:\d+ .*Next: make it inside`},
 		"spin": {func(t *testing.T, _ *Cluster) {
 			for t.Context().Err() == nil {
 			}
-		}, `without ever waiting:.*failure_test.go:\d+ .*Next: let a loop`},
+		}, `without waiting:.*failure_test.go:\d+ .*Next: let a loop`},
 		"goroutine": {func(*testing.T, *Cluster) {
 			go func() { select {} }()
 		}, `left behind.*failure_test.go:\d+ .*Next: give them t.Context`},
@@ -58,6 +58,16 @@ func TestMistakesAreExplained(t *testing.T) {
 		}, `Next: close every client`},
 		"endless": {func(*testing.T, *Cluster) { <-make(chan int) }, `not ended after 2m0s of virtual time:.*failure_test.go:\d+ .*Config.Timeout`},
 		"panic":   {func(_ *testing.T, c *Cluster) { c.Kill(time.Second, "n7") }, `panic: simtest: no node is named "n7"; there are n0, n1, n2\s+\S+failure_test.go:\d+`},
+		"fatal-in-check": {func(t *testing.T, c *Cluster) {
+			c.Always(func(State) error { t.Fatal("my words"); return nil })
+			_ = c.Client().Nop(t.Context())
+		}, `^\s+failure_test.go:\d+: my words\s+Seed`},
+		"panic-in-check": {func(_ *testing.T, c *Cluster) { c.Invariant(func(State) error { panic("my words") }) }, `panic: my words\s+\S+failure_test.go`},
+		"client-in-check": {func(t *testing.T, c *Cluster) {
+			k := c.Client()
+			c.Always(func(State) error { return k.Nop(t.Context()) })
+			_ = k.Nop(t.Context())
+		}, `Next: let it read its State only`},
 		"function": {func(t *testing.T, c *Cluster) {
 			_, _ = c.Client().UserFunction(t.Context(), "counting", client.None)
 			time.Sleep(time.Second)
@@ -66,10 +76,10 @@ func TestMistakesAreExplained(t *testing.T) {
 		tests.Go(func() {
 			t.Run(name, func(t *testing.T) {
 				if os.Getenv(failsVariable) != "" && name == "spin" {
-					busyLooks = 2
+					busyLimit = 200 * time.Millisecond
 				}
 				cfg := Config{Without: AllFaults, Timeout: 2 * time.Minute, Functions: command.Functions{"counting": counting}}
-				assert.Regexp(t, "(?s)"+m.says+".*Seed 1 has failed", Fails(t, cfg, m.program))
+				assert.Regexp(t, "(?s)"+m.says+".*Replay it", failure(t, cfg, m.program))
 			})
 		})
 	}
@@ -86,7 +96,7 @@ func TestAFailureIsReplayed(t *testing.T) {
 		c.LoseNextAnswer(k)
 		require.NoError(t, k.Set(t.Context(), "key", []byte(os.Getenv("VALUE"))))
 	}
-	report := Fails(t, byHand, program)
+	report := failure(t, byHand, program)
 	assert.Contains(t, report, `client 1 sends Set("key", ""), and never learns that it is executed`)
 	assert.Contains(t, report, " -v -run '^TestAFailureIsReplayed$' github.com/openvstorage/arakoon-go/sim/simtest -simtest.seed=1\n")
 
@@ -94,11 +104,11 @@ func TestAFailureIsReplayed(t *testing.T) {
 		defer flag.Set(name, flag.Lookup(name).DefValue)
 		require.NoError(t, flag.Set(name, value))
 	}
-	assert.Contains(t, Fails(t, byHand, program), "This replay took the same way")
+	assert.Contains(t, failure(t, byHand, program), "This replay took the same way")
 	page, err := os.ReadFile("simtest-TestAFailureIsReplayed-1.html")
 	require.NoError(t, err)
 	assert.Contains(t, string(page), `"outcome":"unknown"`)
 
 	t.Setenv("VALUE", "other")
-	assert.Regexp(t, `took another way .*\n.*then: .*Set\("key", ""\).*\n.*now: .*Set\("key", "other"\)`, Fails(t, byHand, program))
+	assert.Regexp(t, `took another way .*\n.*then: .*Set\("key", ""\).*\n.*now: .*Set\("key", "other"\)`, failure(t, byHand, program))
 }

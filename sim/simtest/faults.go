@@ -13,7 +13,7 @@ import (
 )
 
 // The methods of this file inject a fault by hand, beside those of the seed. A fault ends by itself after
-// its duration of virtual time, or with Heal. A node is named as in Nodes.
+// its duration of virtual time, or with Heal. A node is named as in Nodes; a client is one that Client has returned.
 
 // KillMaster waits for a master, kills its process, and returns its name. The node starts again after two
 // lease periods, when another one has taken over.
@@ -62,6 +62,13 @@ func (c *Cluster) CutOff(d time.Duration, of *client.Client) {
 func (c *Cluster) LoseNextAnswer(of *client.Client) {
 	k := c.callerOf(of)
 	c.act(func() { k.loseAnswer = true })
+}
+
+// Setup runs f while the seed injects no faults. Call it first, to store what the test begins with.
+func (c *Cluster) Setup(f func()) {
+	c.act(func() { c.seeded.setups++ })
+	defer c.act(func() { c.seeded.setups-- })
+	f()
 }
 
 // Heal ends all faults, lets the seed inject no more, and waits for a master. Call it before the reads

@@ -4,7 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
-	"testing"
+	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -18,9 +18,10 @@ import (
 // history is what the clients have sent and seen, read from their connections. So a call that the client
 // repeats at another node is in it once per attempt.
 type history struct {
-	requests []*request
-	chosen   []core.Value // of each instance from 1 on
-	verdict  model.Report // zero until it is judged
+	requests  []*request
+	chosen    []core.Value  // of each instance from 1 on
+	answering core.Instance // of the update whose answer a service was given last
+	verdict   model.Report  // zero until it is judged
 }
 
 // request is one request on a connection.
@@ -54,6 +55,14 @@ type tap struct {
 	scanner           wire.Scanner
 	requests, answers []byte     // not yet read
 	open              []*request // without an answer, oldest first
+	writes            []write    // of the node, that are not read to their end
+}
+
+// write says what a node was at when it wrote some bytes of answers. With that the search for an order
+// needs one pass, where many clients on one key would keep it busy for hours. No verdict rests on it.
+type write struct {
+	unread          int
+	update, applied core.Instance // of the update that it has answered last; that its reads show
 }
 
 // sent takes in bytes of the client. It returns the first update that ends in them, or else the first read.
@@ -110,8 +119,27 @@ func (t *tap) received(now int64, b []byte) {
 		if err != nil {
 			return // the rest is under way
 		}
-		t.answers = t.answers[len(t.answers)-rest.Len()-buffered.Buffered():]
+		size := len(t.answers) - rest.Len() - buffered.Buffered()
+		t.noteInstance(size)
+		t.answers = t.answers[size:]
 		t.answer(now, reply)
+	}
+}
+
+// noteInstance gives the oldest request the instance of the write in which its answer of size bytes begins.
+func (t *tap) noteInstance(size int) {
+	if len(t.writes) == 0 {
+		return // the node has spoken before it was asked
+	}
+	op := &t.open[0].op
+	if op.Instance = t.writes[0].applied; op.Update != nil {
+		op.Instance = t.writes[0].update
+	}
+	for size > 0 && len(t.writes) > 0 {
+		n := min(size, t.writes[0].unread)
+		if size, t.writes[0].unread = size-n, t.writes[0].unread-n; t.writes[0].unread == 0 {
+			t.writes = t.writes[1:]
+		}
 	}
 }
 
@@ -159,30 +187,33 @@ func (h *history) unheardExecutions() map[string]int {
 	return counts
 }
 
-// judge fails the test if no order of the operations explains what the clients saw.
-func (h *history) judge(t *testing.T, functions command.Functions) {
+// judge returns why no order of the operations explains what the clients saw; "" if one does.
+func (h *history) judge(functions command.Functions) string {
 	var ops []model.Op
 	for _, r := range h.requests {
 		if r.op.Update != nil || r.op.Query != nil {
 			ops = append(ops, r.op)
 		}
 	}
-	switch h.verdict = (model.Checker{Functions: functions, Steps: cluster.JudgeSteps}).Check(ops); h.verdict.Verdict {
-	case model.Linearizable:
-		return
-	case model.Violation:
-		fmt.Fprint(t.Output(), contradiction(h.verdict.Contradiction()))
+	chosen := model.Chosen{Last: core.Instance(len(h.chosen)), Value: func(i core.Instance) core.Value { return h.chosen[i-1] }}
+	h.verdict, _ = model.Checker{Functions: functions, Steps: cluster.JudgeSteps}.Judge(ops, chosen)
+	switch {
+	case h.verdict.Verdict == model.Linearizable:
+		return ""
+	case h.verdict.Verdict == model.Undecided:
+		return fmt.Sprintf("simtest: the order of the log doesn't explain what the clients saw, and the search for another order of %d operations takes too long.\n"+
+			"Next: let the test do less at the same time on the same keys.", len(h.verdict.Failed))
+	case len(functions) > 0:
+		return contradiction(h.verdict.Contradiction()) + "\nThe judge calls your functions again. One that isn't deterministic can be the cause: try it with functiontest."
 	default:
-		fmt.Fprintf(t.Output(), "simtest: the search for an order of %d operations takes too long, so linearizability is undecided.\n"+
-			"Next: let the test do less at the same time on the same keys, or leave Config.Linearizable out.\n", len(h.verdict.Failed))
+		return contradiction(h.verdict.Contradiction())
 	}
-	t.Fail()
 }
 
 func contradiction(earlier *model.Op, later model.Op) string {
 	if earlier == nil {
-		return "simtest: the history is not linearizable. No order of the other operations explains this answer:\n" + opLine(later)
+		return "simtest: the history is not linearizable. No order of the other operations explains this answer:\n" + strings.TrimSuffix(opLine(later), "\n")
 	}
 	return "simtest: the history is not linearizable. These two operations contradict each other:\n" + opLine(*earlier) + opLine(later) +
-		"The second began after the first had ended, and its answer is only possible before the first.\n"
+		"The second began after the first had ended, and its answer is only possible before the first."
 }

@@ -2,7 +2,7 @@ package simtest
 
 import (
 	"fmt"
-	"slices"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
@@ -47,7 +47,7 @@ func (c *Cluster) Check() {
 			s = c.state()
 		}
 	})
-	c.holds(checks, s)
+	<-c.holds(checks, s)
 }
 
 // invariants are the program's checks, and the store that they read.
@@ -62,12 +62,22 @@ func (c *Cluster) chosen(v core.Value) {
 	if c.history.chosen = append(c.history.chosen, v); len(in.always) == 0 || !v.IsBatch() {
 		return
 	}
-	s := c.state()
-	c.wake(func() {
-		if !c.holds(slices.Clone(in.always), s) {
-			in.always = nil
+	s, checks := c.state(), in.always
+	c.wake(func() { c.checkAlways(checks, s) })
+}
+
+// checkAlways runs on the loop's goroutine, which must neither end nor let time pass.
+func (c *Cluster) checkAlways(checks []func(State) error, s State) {
+	late := time.NewTimer(1)
+	defer late.Stop()
+	select {
+	case held := <-c.holds(checks, s):
+		if !held {
+			c.invariants.always = nil
 		}
-	})
+	case <-late.C:
+		c.abandon("simtest: a check that was given to Always sleeps, or uses the cluster or a client.\nNext: let it read its State only.")
+	}
 }
 
 // state returns the newest one.
@@ -84,15 +94,21 @@ func (c *Cluster) state() State {
 	return State{in.store.View().(*kvstore.View)}
 }
 
-// holds runs checks, and fails the test for each that doesn't hold.
-func (c *Cluster) holds(checks []func(State) error, s State) bool {
-	all := true
-	for _, check := range checks {
-		if err := check(s); err != nil {
-			fmt.Fprintf(c.t.Output(), "an invariant doesn't hold at %s: %v\n", stamp(c.now()), err)
-			c.t.Fail()
-			all = false
+// holds runs checks until one fails the test, and tells whether none has. They have a goroutine of their
+// own, since t.Fatal ends that.
+func (c *Cluster) holds(checks []func(State) error, s State) <-chan bool {
+	result := make(chan bool, 1)
+	go func() {
+		held := false
+		defer func() { result <- held }()
+		defer c.recoverPanic()
+		for _, check := range checks {
+			if err := check(s); err != nil {
+				c.fail(c.t, fmt.Sprintf("an invariant doesn't hold at %s: %v", stamp(c.now()), err))
+				return
+			}
 		}
-	}
-	return all
+		held = true
+	}()
+	return result
 }

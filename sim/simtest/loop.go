@@ -56,6 +56,9 @@ func signal(c chan struct{}) {
 // act runs f in the world, and waits for it. Goroutines that come at the same instant go in the order in
 // which they were started, so that each gets the same client in every run.
 func (c *Cluster) act(f func()) {
+	if c.over.Load() && self().bubble != int(c.bubble.Load()) {
+		panic("simtest: a Cluster is used after its seed has ended")
+	}
 	done := make(chan struct{})
 	a := action{self().id, func() { f(); c.wake(func() { close(done) }) }}
 	c.mu.Lock()

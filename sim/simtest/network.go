@@ -25,6 +25,7 @@ type link struct {
 	c                *Cluster
 	caller           *caller
 	node             *node
+	process          *process
 	atClient, atNode *conn
 	tap              tap
 	name             string // its first bytes and their time: the same in every run, unlike the order of dials
@@ -91,7 +92,7 @@ func (c *Cluster) connect(ctx context.Context, k *caller, n *node, dialed chan<-
 }
 
 func (c *Cluster) newLink(k *caller, n *node) *link {
-	l := &link{c: c, caller: k, node: n, tap: tap{history: &c.history, client: k.number, node: n}}
+	l := &link{c: c, caller: k, node: n, process: n.process, tap: tap{history: &c.history, client: k.number, node: n}}
 	end := func() *conn {
 		return &conn{link: l, reader: waiter{changed: make(chan struct{}, 1)}, writer: waiter{changed: make(chan struct{}, 1)}}
 	}

@@ -93,6 +93,7 @@ func (c *Cluster) answered(n *cluster.Node, a replica.Answer) {
 		if callback, ordered := a.Tag.(func(replica.Answer)); ordered {
 			callback(a)
 		} else if p.alive() { // else its disk can't be read any more
+			c.history.answering = a.Instance
 			service.DeliverAnswers([]replica.Answer{a})
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -20,8 +21,9 @@ import (
 // story is what has happened to the cluster and its clients, in words.
 type story struct {
 	lines    []page.Decision
-	faults   []page.Decision // those of lines that were injected
-	failedAt int64           // when the test failed first; 0: it hasn't, or not before its end
+	faults   []page.Decision        // those of lines that were injected
+	cause    atomic.Pointer[string] // of the first failure that this package has found
+	failedAt int64                  // when the test failed first; 0: it hasn't, or not before its end
 }
 
 // tell adds a line to the story.
@@ -33,6 +35,15 @@ func (c *Cluster) tell(format string, args ...any) {
 func (c *Cluster) fault(format string, args ...any) {
 	c.tell(format, args...)
 	c.story.faults = append(c.story.faults, c.story.lines[len(c.story.lines)-1])
+}
+
+// fail fails a test for a cause, unless that is empty.
+func (c *Cluster) fail(t *testing.T, cause string) {
+	if cause != "" {
+		c.story.cause.CompareAndSwap(nil, &cause)
+		fmt.Fprintln(t.Output(), cause)
+		t.Fail()
+	}
 }
 
 func (s *story) noteFailure(t *testing.T, now int64) {
@@ -132,12 +143,13 @@ func (s *suite) writePage(t *testing.T, c *Cluster) {
 	data := page.Data{Title: fmt.Sprintf("%s, seed %d", s.name, c.seed), Replay: s.replayCommand(c.seed), Lease: int64(c.cfg.Lease),
 		Also: []page.Failure{}, Decisions: append([]page.Decision{}, c.story.faults...), Timeline: c.timeline}
 	if t.Failed() {
-		data.Failure = &page.Failure{Check: "failed", At: c.failedAt(), Text: s.name, Means: "The test has failed."}
+		cause := cmp.Or(c.story.cause.Load(), new("The output of go test says why."))
+		data.Failure = &page.Failure{Check: "failed", At: c.failedAt(), Text: *cause, Means: s.name + " has failed."}
 	}
 	text, err := page.Render(&data, "")
 	file, _ := filepath.Abs("simtest-" + s.fileName(c.seed) + ".html")
 	if err = cmp.Or(err, os.WriteFile(file, text, 0o644)); err != nil {
-		t.Error("simtest: no picture: ", err)
+		t.Error("simtest: no picture:", err)
 		return
 	}
 	fmt.Fprintf(t.Output(), "The picture of this run: %s\n", file)

@@ -48,8 +48,8 @@ func (c *Config) prepare() error {
 		return fmt.Errorf("Config.Nodes is %d, and must be 1 to %d", c.Nodes, config.MaxNodes)
 	case c.Lease < 100*time.Millisecond || c.Lease > 10*time.Second:
 		return fmt.Errorf("Config.Lease is %v, and must be 100ms to 10s", c.Lease)
-	case c.Timeout < 0:
-		return fmt.Errorf("Config.Timeout is %v, and must be positive", c.Timeout)
+	case c.Timeout < c.Lease:
+		return fmt.Errorf("Config.Timeout is %v, and must be a lease period at least", c.Timeout)
 	}
 	return nil
 }
@@ -59,7 +59,7 @@ func (c *Config) prepare() error {
 func Run(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	if err := cfg.prepare(); err != nil {
-		t.Fatal("simtest: ", err)
+		t.Fatal("simtest:", err)
 	}
 	first, count := uint64(1), cfg.Seeds
 	if *seedFlag != 0 {
@@ -75,6 +75,9 @@ func Run(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) {
 	if !passed {
 		t.FailNow()
 	}
+	if s.seeds > 0 && s.skipped == s.seeds {
+		t.SkipNow()
+	}
 }
 
 // suite is one call of Run.
@@ -84,7 +87,7 @@ type suite struct {
 	program func(*testing.T, *Cluster)
 
 	began                       time.Time // by the real clock
-	seeds, runs, same           int
+	seeds, skipped, runs, same  int
 	virtual                     time.Duration
 	elections, faults, requests int
 }
@@ -93,8 +96,12 @@ type suite struct {
 func (s *suite) runSeed(t *testing.T, seed uint64) {
 	s.seeds++
 	c := s.play(t, seed)
+	if c.t.Skipped() && !t.Failed() {
+		s.skipped++
+		t.SkipNow()
+	}
 	if s.cfg.Linearizable {
-		c.history.judge(t, s.cfg.Functions)
+		c.fail(t, c.history.judge(s.cfg.Functions))
 	}
 	if *seedFlag != 0 {
 		s.compareWithFailure(t, c)

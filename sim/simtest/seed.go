@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,10 +20,8 @@ func (s *suite) play(t *testing.T, seed uint64) *Cluster {
 		defer c.recoverDeadlock()
 		synctest.Test(t, func(t *testing.T) { c.runProgram(t, s.program) })
 	}()
-	if trouble := c.supervise(ended); trouble != "" {
-		fmt.Fprintln(t.Output(), trouble)
-		t.Fail()
-	}
+	c.fail(t, c.supervise(ended))
+	c.over.Store(true)
 	c.mu.TryLock() // for good: nothing of an abandoned bubble changes the cluster any more
 	s.count(c)
 	return c
@@ -32,13 +31,15 @@ func (s *suite) play(t *testing.T, seed uint64) *Cluster {
 func (c *Cluster) runProgram(t *testing.T, program func(*testing.T, *Cluster)) {
 	c.boot(t)
 	t.Cleanup(c.finish) // behind the program's own cleanups, which may use clients
-	defer func() {
-		if p := recover(); p != nil {
-			fmt.Fprintf(t.Output(), "panic: %v\n%s", p, parseGoroutines(debug.Stack())[0].lines())
-			t.Fail()
-		}
-	}()
+	defer c.recoverPanic()
 	program(t, c)
+}
+
+// recoverPanic makes a failure of the seed out of a panic of the program.
+func (c *Cluster) recoverPanic() {
+	if p := recover(); p != nil {
+		c.fail(c.t, fmt.Sprintf("panic: %v\n%s", p, strings.TrimSuffix(parseGoroutines(debug.Stack())[0].lines(), "\n")))
+	}
 }
 
 // gracePeriods are the pauses, in virtual time, after which the program's goroutines are looked for.
@@ -88,19 +89,20 @@ func (c *Cluster) recoverDeadlock() {
 }
 
 // The supervisor looks at a bubble every lookEvery of real time. One whose time has stood still is
-// given up after blockedLooks if it waits for something outside, and else after busyLooks.
+// given up after blockedLooks if it waits for something outside, and else when the process has used
+// busyLimit of processor time meanwhile: a slow machine must not fail a test.
 const (
 	lookEvery    = 250 * time.Millisecond
 	blockedLooks = 8
 )
 
-var busyLooks = 80
+var busyLimit = 20 * time.Second
 
 // supervise waits for the end of the bubble, and returns why it has none; "" if it has ended.
 func (c *Cluster) supervise(ended <-chan struct{}) (trouble string) {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
-	var stall stall
+	stall := stall{busySince: processorTime()}
 	for trouble == "" {
 		select {
 		case <-ended:
@@ -115,27 +117,34 @@ func (c *Cluster) supervise(ended <-chan struct{}) (trouble string) {
 
 // stall counts the looks in a row at which a bubble has not moved.
 type stall struct {
-	progress       int64 // at the last look
-	looks, blocked int
+	progress  int64 // at the last look
+	blocked   int
+	busySince time.Duration // the processor time at the first of these looks
 }
 
 // look returns why the bubble is stuck, once that is certain.
 func (s *stall) look(c *Cluster) string {
 	if progress := c.progress.Load(); progress != s.progress {
-		*s = stall{progress: progress}
+		*s = stall{progress: progress, busySince: processorTime()}
 		return ""
 	}
 	all := c.goroutines()
 	holding := all.holdingUpTime()
-	if s.looks, s.blocked = s.looks+1, s.blocked+1; !holding.allBlocked() {
+	if s.blocked++; !holding.allBlocked() {
 		s.blocked = 0
 	}
 	switch {
 	case s.blocked >= blockedLooks:
 		return timeStandsStill(holding, all)
-	case s.looks >= busyLooks && len(holding.ofProgram()) > 0:
+	case processorTime()-s.busySince >= busyLimit && len(holding.ofProgram()) > 0:
 		return neverWaits(holding.ofProgram())
 	default:
 		return ""
 	}
+}
+
+func processorTime() time.Duration {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // can't fail with these arguments
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

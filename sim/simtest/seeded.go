@@ -34,8 +34,11 @@ type seeded struct {
 	percent int           // of updates that the first fault at a request strikes
 	struck  int           // requests so far; each makes the next one rarer, so that a long program ends
 	delayed []*link       // on which something was held back
-	stopped bool
+	setups  int           // calls of Setup under way
+	stopped bool          // for good
 }
+
+func (s *seeded) quiet() bool { return s.stopped || s.setups > 0 }
 
 // beginSeeded draws what this seed is like, and lets its faults begin.
 func (c *Cluster) beginSeeded() {
@@ -105,7 +108,7 @@ var seededFaults = []seededFault{
 // strike injects one fault of this seed's kinds.
 func (c *Cluster) strike(victim *node) {
 	allowed := slices.DeleteFunc(slices.Clone(seededFaults), func(f seededFault) bool { return f.kind&c.seeded.kinds == 0 })
-	if len(allowed) > 0 && !c.seeded.stopped {
+	if len(allowed) > 0 && !c.seeded.quiet() {
 		choice.Pick(c.seeded.random, allowed...).inject(c, c.span(), victim)
 	}
 }
@@ -116,7 +119,7 @@ func (s *seeded) strikes(r *request) bool {
 	if r.op.Update == nil {
 		outOf *= 4
 	}
-	if s.stopped || s.random.Below(outOf) >= s.percent {
+	if s.quiet() || s.random.Below(outOf) >= s.percent {
 		return false
 	}
 	s.struck++

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -176,4 +177,26 @@ func TestEachKindOfFaultComesUnlessLeftOut(t *testing.T) {
 			assert.Equal(t, other == kind, strings.Contains(story, word), "%q in %s", word, story)
 		}
 	}
+}
+
+func TestManyClientsOnOneKeyAreJudged(t *testing.T) {
+	Run(t, Config{Seeds: 3, Linearizable: true}, func(t *testing.T, c *Cluster) {
+		shared := c.Client()
+		c.Setup(func() {
+			for range 30 {
+				require.NoError(t, shared.Set(t.Context(), "key", nil))
+			}
+		})
+		var clients sync.WaitGroup
+		for g := range 30 {
+			k := []*client.Client{shared, c.Client()}[g%2]
+			clients.Go(func() {
+				for n := range 5 {
+					_ = k.Set(t.Context(), "key", fmt.Append(nil, g, n))
+					_, _ = k.Get(t.Context(), "key")
+				}
+			})
+		}
+		clients.Wait()
+	})
 }

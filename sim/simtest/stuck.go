@@ -132,13 +132,14 @@ func timeStandsStill(holding, all goroutines) string {
 	waitsFor := func(what string) bool {
 		return slices.ContainsFunc(holding, func(g goroutine) bool { return strings.Contains(g.state, what) })
 	}
+	others := all.ofProgram().only(func(g goroutine) bool { return strings.Contains(g.state, "(durable)") })
 	switch {
 	case waitsFor("IO wait"):
 		return fmt.Sprintf("simtest: virtual time stands still, because the program blocks on a real socket:\n%v"+
-			"Next: give the program a connection from net.Pipe, or call the other side directly.", holding)
+			"The rest of the program is here:\n%v"+
+			"Next: give the program a connection from net.Pipe, or call the other side directly, such as a handler with httptest.NewRecorder.", holding, others)
 	case waitsFor("Mutex"):
-		others := all.ofProgram().only(func(g goroutine) bool { return strings.Contains(g.state, "(durable)") })
-		return fmt.Sprintf("simtest: virtual time stands still, because the program waits for a sync.Mutex:\n%v"+
+		return fmt.Sprintf("simtest: virtual time stands still, because the program waits for a sync.Mutex, or for a sync.Once:\n%v"+
 			"Its holder is one of these, which wait for the cluster or for time:\n%v"+
 			"Next: unlock it before you call the client or sleep, or take a channel as the lock: lock <- struct{}{} … <-lock.", holding, others)
 	default:
@@ -148,8 +149,8 @@ func timeStandsStill(holding, all goroutines) string {
 }
 
 func neverWaits(busy goroutines) string {
-	return fmt.Sprintf("simtest: virtual time stands still, because the program runs without ever waiting:\n%v"+
-		"Next: let a loop that polls call time.Sleep, and end it when its context has ended.", busy)
+	return fmt.Sprintf("simtest: virtual time stands still, because the program has computed for %v without waiting:\n%v"+
+		"Next: let a loop that polls call time.Sleep, and end it when its context has ended.", busyLimit, busy)
 }
 
 func leftBehind(left goroutines) string {
