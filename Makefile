@@ -44,20 +44,23 @@ build: ## bin/arakoon and the other commands
 test: ## all tests; with the race detector where there are goroutines
 	@command -v java >/dev/null || echo "test leaves out: TLC on one small model (no Java here; make tla needs it too)"
 	@$(STEP) test sh -c 'status=0; \
-	  nice $(GO) test -vet=off -timeout 20m ./core/... ./kvstore/... ./sim/... ./model/... ./cmd/arakoon-sim/... ./cmd/mutation/... ./cmd/tla & \
+	  GOGC=400 nice $(GO) test -vet=off -timeout 20m ./core/... ./kvstore/... ./sim/... ./model/... ./cmd/arakoon-sim/... ./cmd/mutation/... ./cmd/tla & \
 	  GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race $(if $(TINY),-count=1) -timeout 20m ./realnet/... ./cmd/arakoon/... ./cmd/arakoon-lab/... || status=1; \
 	  $(GO) test -vet=off -race -run Beside $$(grep -rl "^func Test.*Beside" --include=*_test.go core kvstore sim model | xargs -n1 dirname | sort -u | sed "s,^,./,") || status=1; \
 	  wait $$! || status=1; exit $$status'
 
-# What staticcheck keeps lies in Go's own cache: who keeps that from run to run has both.
-.PHONY: lint
-lint: ## gofmt, vet, staticcheck, exhaustive, architecture
-	@$(STEP) lint sh -ec '.ci/gofmt; \
+.PHONY: vet
+vet: ## gofmt, vet, exhaustive, architecture; the planted bugs still fit the sources
+	@GOGC=400 $(STEP) vet sh -ec '.ci/gofmt; \
 	  $(GO) vet ./...; \
 	  $(GO) build $(PLANTED) ./sim/... ./realnet; \
-	  STATICCHECK_CACHE=$$($(GO) env GOCACHE)/staticcheck $(GO) tool staticcheck ./...; \
 	  $(GO) tool exhaustive -d -check switch,typeswitch -typeonly arakoon-go ./...; \
 	  $(GO) test -count=1 ./cmd/tidy'
+
+# What staticcheck keeps lies in Go's own cache. Without that it takes minutes, which CI doesn't have.
+.PHONY: lint
+lint: vet ## the same, and staticcheck
+	@STATICCHECK_CACHE=$$($(GO) env GOCACHE)/staticcheck $(STEP) lint $(GO) tool staticcheck ./...
 
 .PHONY: fuzz
 fuzz: ## every decoder's fuzz target for FUZZTIME each (3m; JOBS=2 at a time)
@@ -333,7 +336,7 @@ nightly: ## what takes long, all of it, whatever fails: hunts, power, mutants, t
 status: ## runs targets and writes their last lines into docs/status.md (WHAT='demo "hunt FOR=10m"')
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
-NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds simtest test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
+NIGHTLY = lint regress "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds simtest test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
 	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade functions heal members tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites import client-module package fuzz
 
 .PHONY: ci
