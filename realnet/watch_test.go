@@ -127,15 +127,30 @@ func TestWatch_OneThatDoesNotReadIsEndedAndHoldsUpNobody(t *testing.T) {
 	stuck, prompt := follow(t, tr.client, "", client.Place{}), follow(t, tr.client, "", client.Place{})
 	require.Equal(t, "reset", stuck.next())
 	require.Equal(t, "reset", prompt.next())
-	const keys = 8
+	const keys = 6
 	for i := range keys {
-		require.NoError(t, tr.client.Set(ctx, fmt.Sprint(i), bytes.Repeat([]byte("x"), 1<<20)))
+		require.NoError(t, tr.client.Set(ctx, fmt.Sprint(i), bytes.Repeat([]byte("x"), 512<<10)))
 		require.Equal(t, fmt.Sprintf("set %d xxxxxxxx", i), prompt.next())
 	}
 	nettest.Eventually(t, "the end of the watcher", func() bool { return stats().Stalled > 0 })
 	for i := range keys {
 		require.Equal(t, fmt.Sprintf("set %d xxxxxxxx", i), stuck.next())
 	}
+}
+
+func TestWatch_TheStatusSaysHowFarTheSlowestIsBehind(t *testing.T) {
+	tr, ctx := newTrio(t, 1, shortLease), patient(t)
+	require.Equal(t, "reset", follow(t, tr.client, "", client.Place{}).next())
+	nettest.Eventually(t, "a watcher that is behind", func() bool {
+		require.NoError(t, tr.client.Set(ctx, "key", make([]byte, 256<<10)))
+		st := tr.servers[0].admin.BriefPage().Watch
+		return st.Watchers == 1 && st.BehindInstances > 2 && st.BehindSeconds > 0
+	})
+}
+
+func TestWatch_AReadOnlyNodeServesIt(t *testing.T) {
+	tr := newTrio(t, 1, func(_ int, c *Config) { c.ReadOnly = true })
+	require.Equal(t, "reset", follow(t, tr.client, "", client.Place{}).next())
 }
 
 // Limit: watchers

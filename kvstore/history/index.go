@@ -27,6 +27,7 @@ type group struct {
 // Subscription is one watcher's entry in an Index.
 type Subscription struct {
 	group  *group
+	member int // its index in group.members
 	wake   func()
 	polled core.Instance // Through of its last Progress
 	first  core.Instance // the first instance above polled that concerns it; 0: none
@@ -46,15 +47,17 @@ func (x *Index) Subscribe(prefix string, wake func()) *Subscription {
 	if !found {
 		x.groups = slices.Insert(x.groups, k, &group{prefix: prefix})
 	}
-	s := &Subscription{group: x.groups[k], wake: wake, polled: x.through}
+	s := &Subscription{group: x.groups[k], member: len(x.groups[k].members), wake: wake, polled: x.through}
 	s.group.members = append(s.group.members, s)
 	return s
 }
 
 // Unsubscribe ends a subscription.
 func (x *Index) Unsubscribe(s *Subscription) {
-	g := s.group
-	g.members = slices.DeleteFunc(g.members, func(m *Subscription) bool { return m == s })
+	g, last := s.group, len(s.group.members)-1
+	g.members[last].member = s.member
+	g.members[s.member] = g.members[last]
+	g.members = slices.Delete(g.members, last, last+1)
 	if k, found := x.search(g.prefix); found && len(g.members) == 0 {
 		x.groups = slices.Delete(x.groups, k, k+1)
 	}

@@ -75,6 +75,10 @@ var (
 	errNoWatches = errors.New("the servers are of a version without watches: upgrade them")
 )
 
+// maxPatienceDoublings bounds how often the wait for a node's first answer doubles. When thousands of
+// watchers come at once, a node would otherwise serve only those that have given up.
+const maxPatienceDoublings = 2
+
 // watching is one watch under way.
 type watching struct {
 	client   *Client
@@ -85,6 +89,7 @@ type watching struct {
 
 	last     *node      // that has served it; nil: none yet
 	attempts attemptLog // since then
+	rounds   int        // that have failed since then
 }
 
 // run asks the nodes in rounds until the watch must end, and returns why.
@@ -99,6 +104,7 @@ func (w *watching) run(ctx context.Context) error {
 		case served && time.Since(began) > maxBackoff: // a node that ends each watch at once is not asked in a tight loop
 			n = 0
 		case !served && ctx.Err() == nil:
+			w.rounds++
 			w.onOutage(w.attempts.fail(ErrUnavailable, nil))
 		}
 	}
@@ -171,7 +177,7 @@ func (w *watching) follow(ctx context.Context, n *node) (served bool, err error)
 	defer nc.Close()
 	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
 	cfg := &w.client.cfg
-	in := &patientReader{nc, cfg.StallTimeout}
+	in := &patientReader{nc, cfg.StallTimeout << min(w.rounds, maxPatienceDoublings)}
 	_ = nc.SetWriteDeadline(time.Now().Add(cfg.StallTimeout)) // an error shows at the read, like that of the write
 	_, _ = nc.Write(wire.AppendWatch(wire.AppendPrologue(nil, cfg.Cluster), w.prefix, w.receiver.Resume().String()))
 	for r := bufio.NewReader(in); ; served = true {
@@ -180,7 +186,7 @@ func (w *watching) follow(ctx context.Context, n *node) (served bool, err error)
 			return served, w.explain(reply.Err, err, served)
 		}
 		if !served {
-			w.last, w.attempts = n, attemptLog{op: wire.OpWatch, key: w.prefix}
+			w.last, w.attempts, w.rounds = n, attemptLog{op: wire.OpWatch, key: w.prefix}, 0
 			w.client.directory.startPolling(n)
 		}
 		in.patience = time.Duration(reply.Count)*time.Millisecond + cfg.DialTimeout

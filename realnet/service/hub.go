@@ -1,12 +1,13 @@
 package service
 
 import (
-	"slices"
+	"container/list"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/access"
 	"github.com/openvstorage/arakoon-go/kvstore/history"
 )
@@ -24,12 +25,13 @@ type hub struct {
 	backend   Backend
 	published chan struct{} // capacity 1
 	closed    chan struct{}
-	count     atomic.Int64 // len(watchers)
+	count     atomic.Int64      // watchers.Len()
+	signalled replica.Freshness // at the last signal; it belongs to the loop
 
 	mu       sync.Mutex
 	index    history.Index
-	watchers []*watcher
-	woken    int // by the running advance
+	watchers list.List // of *watcher
+	woken    int       // by the running advance
 	// All watchers check whether they may go on when one of these changes.
 	policy *access.Policy
 	doubts uint64
@@ -39,11 +41,16 @@ func newHub(backend Backend) *hub {
 	return &hub{backend: backend, published: make(chan struct{}, 1), closed: make(chan struct{})}
 }
 
-// Published tells the watchers that the Replica may have published something. The host calls it after
-// each Flush. It never blocks, and does nothing if there are no watchers.
+// Published tells the watchers that the Replica may have published something. The host's loop calls it
+// after each Flush. It never blocks, and does nothing if there are no watchers.
 func (v *Service) Published() {
-	if v.hub.count.Load() > 0 {
-		signal(v.hub.published)
+	h := v.hub
+	if h.count.Load() == 0 {
+		return
+	}
+	if f := h.backend.Reads().Freshness(); f.Applied != h.signalled.Applied || f.Doubts != h.signalled.Doubts {
+		h.signalled = *f
+		signal(h.published)
 	}
 }
 
@@ -78,9 +85,15 @@ func (h *hub) advance() {
 	h.index.Advance(h.backend.History(), f.Applied)
 	if policy := h.backend.Policy(); policy != h.policy || f.Doubts != h.doubts {
 		h.policy, h.doubts = policy, f.Doubts
-		for _, w := range h.watchers {
+		for w := range h.all {
 			signal(w.wake)
 		}
+	}
+}
+
+// all yields the watchers. The caller holds mu.
+func (h *hub) all(yield func(*watcher) bool) {
+	for e := h.watchers.Front(); e != nil && yield(e.Value.(*watcher)); e = e.Next() {
 	}
 }
 
@@ -89,7 +102,7 @@ func (h *hub) subscribe(w *watcher) {
 	defer h.mu.Unlock()
 	h.count.Add(1) // first, so that the loop signals whatever advance doesn't see
 	h.advance()
-	h.watchers = append(h.watchers, w)
+	w.entry = h.watchers.PushBack(w)
 	w.subscription = h.index.Subscribe(w.prefix, func() {
 		h.woken++
 		signal(w.wake)
@@ -100,7 +113,7 @@ func (h *hub) unsubscribe(w *watcher) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.count.Add(-1)
-	h.watchers = slices.DeleteFunc(h.watchers, func(other *watcher) bool { return other == w })
+	h.watchers.Remove(w.entry)
 	h.index.Unsubscribe(w.subscription)
 }
 
@@ -128,8 +141,8 @@ func (v *Service) WatchStats() WatchStats {
 	st := WatchStats{Limit: v.cfg.Limits.Watchers, KeptInstances: uint64(kept.Through - kept.Base), Stalled: v.stalledWatchers.Load()}
 	v.hub.mu.Lock()
 	defer v.hub.mu.Unlock()
-	st.Watchers = len(v.hub.watchers)
-	for _, w := range v.hub.watchers {
+	st.Watchers = v.hub.watchers.Len()
+	for w := range v.hub.all {
 		if since := core.Time(w.busySince.Load()); since != core.Never {
 			st.BehindSeconds = max(st.BehindSeconds, now.Sub(since).Seconds())
 			st.BehindInstances = max(st.BehindInstances, uint64(kept.Through)-min(w.written.Load(), uint64(kept.Through)))

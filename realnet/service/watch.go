@@ -15,7 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// serveWatch serves WATCH until the connection ends. The reader goroutine only waits for that end.
+// serveWatch serves WATCH until the connection ends.
 func (s *session) serveWatch(r *wire.Request) bool {
 	w, err := s.admitWatcher(r)
 	if err != nil {
@@ -26,21 +26,20 @@ func (s *session) serveWatch(r *wire.Request) bool {
 	}
 	s.buf, s.consumed, s.replies = nil, 0, nil
 	s.service.requestBudget.releaseAll(s)
-	ended := make(chan struct{})
-	s.service.wg.Go(func() {
-		defer close(ended)
-		defer s.kill()
-		if err := w.run(s.sendMessage); codeOf(err) != command.CodeOK {
-			s.failWatch(err)
-		}
-	})
-	_, err = s.nc.Read(make([]byte, 1))    // whatever comes ends the watch
-	if errors.Is(err, syscall.ETIMEDOUT) { // the kernel tells the reader or the writer
+	s.service.wg.Go(s.awaitEnd)
+	if err := w.run(s.sendMessage); codeOf(err) != command.CodeOK {
+		s.failWatch(err)
+	}
+	s.kill() // no input is unread, so the last answer arrives
+	return false
+}
+
+// awaitEnd closes a watcher's connection when anything comes from the client, as a rule its end.
+func (s *session) awaitEnd() {
+	if _, err := s.nc.Read(make([]byte, 1)); errors.Is(err, syscall.ETIMEDOUT) { // the kernel tells the reader or the writer
 		s.service.noteStall(err)
 	}
 	s.kill()
-	<-ended
-	return false
 }
 
 // admitWatcher moves the connection to the slots of watchers, so that these and other clients don't crowd

@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"container/list"
 	"fmt"
 	"runtime"
 	"sync/atomic"
@@ -34,6 +35,7 @@ type watcher struct {
 	prefix       string
 	cursor       *history.Watcher
 	subscription *history.Subscription
+	entry        *list.Element // in hub.watchers
 	doubts       uint64        // the node's when the watch began
 	wake         chan struct{} // capacity 1
 	quota        quota         // of the message that is being made or written
