@@ -147,6 +147,18 @@ heal members:
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
 	@bin/arakoon-lab $@ $($(shell echo $@ | tr a-z A-Z))
 
+.PHONY: watch watch-cost
+watch: ## 200 watchers while masters are killed miss nothing; first a control, which must be red (WATCH="--for 40s")
+	@$(BUILD) -o bin/ ./cmd/arakoon-lab
+	@$(BUILD) $(PLANTED) -o bin/arakoon-lab-planted ./cmd/arakoon-lab
+	@echo "control: what user functions write is not noted"
+	@ARAKOON_PLANT=functions-untold bin/arakoon-lab-planted watch --control --for 20s
+	@bin/arakoon-lab watch $(WATCH)
+
+watch-cost: ## memory and processor time of 10,000 idle watchers; updates beside them, and beside one that never reads (WATCH=flags)
+	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
+	@bin/arakoon-lab watch-cost $(WATCH)
+
 .PHONY: tls
 tls: ## each mistake of TLS in words; under load, certificates rolled and clear text moved to TLS (TLSLAB="--only roll")
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
@@ -337,7 +349,7 @@ status: ## runs targets and writes their last lines into docs/status.md (WHAT='d
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
 NIGHTLY = lint regress "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds simtest test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
-	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade functions heal members tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites import client-module package fuzz
+	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade functions heal members watch watch-cost tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites import client-module package fuzz
 
 .PHONY: ci
 ci: ## what continuous integration runs

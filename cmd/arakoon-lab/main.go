@@ -25,6 +25,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/quickbench"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/torture"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/trial"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/watchers"
 )
 
 type verb struct {
@@ -44,9 +45,12 @@ var verbs = []verb{
 	{"tls", "each mistake of TLS in words; certificates rolled and TLS switched on under load", torture.TLS},
 	{"torture", "nodes killed, stopped or replaced under load: nothing lost, nothing stale", torture.Run},
 	{"trial", "what a node promises for years of use: ten million keys, catching up, ...", trial.Run},
+	{"watch", "watchers beside writers while masters are killed: nothing missed, nothing twice", watchers.Run},
+	{"watch-cost", "memory and processor time of idle watchers; updates beside one that never reads", watchers.Cost},
 }
 
 func main() {
+	watchers.ServeIfNode()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	os.Exit(run(ctx, os.Args[1:]))

@@ -25,7 +25,7 @@
 // when all nodes have been killed and started again they serve within seconds, with
 // equal digests and everything that was acknowledged.
 //
-// Where to read: attacks.go is the table; the attacks are in a file per kind (answers,
+// Where to read: attacks.go is the table; the attacks are in a file per kind (answers, watchers,
 // work, orders, connections, noise, identities, addresses, ballots, impostors, curious, floods).
 // client.go, peer.go and listen.go speak the protocols for them, credentials.go has their
 // certificates. stage.go has the cluster of one attack, bystanders.go the well-behaved clients.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/lab"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/load"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
@@ -50,12 +51,12 @@ func (o *options) ask(ctx context.Context, to *load.Router, cluster string, k *k
 	c := load.Closed{Router: to, Cluster: cluster, Clients: clients, Source: k.source}
 	var before time.Duration
 	r.Window, err = c.Measure(ctx, warmUp, o.duration, func() {
-		before = cpuOf(pids...)
+		before = lab.CPUTime(pids...)
 		if beside != nil {
 			beside()
 		}
 	})
-	r.cpu = float64((cpuOf(pids...) - before).Microseconds()) / float64(max(r.Acked, 1))
+	r.cpu = float64((lab.CPUTime(pids...) - before).Microseconds()) / float64(max(r.Acked, 1))
 	if err == nil && r.Failed > 0 {
 		err = fmt.Errorf("%s of %d clients: %d failed: %w", k.name, clients, r.Failed, r.Why)
 	}

@@ -1,4 +1,4 @@
-package quickbench
+package lab
 
 import (
 	"bytes"
@@ -11,9 +11,9 @@ import (
 // clockTick is the unit of /proc/PID/stat on Linux.
 const clockTick = 10 * time.Millisecond
 
-// cpuOf is the processor time that processes have used so far; zero where the
+// CPUTime is the processor time that processes have used so far; zero where the
 // system doesn't say.
-func cpuOf(pids ...int) time.Duration {
+func CPUTime(pids ...int) time.Duration {
 	var sum time.Duration
 	for _, pid := range pids {
 		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
