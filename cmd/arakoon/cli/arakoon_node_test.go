@@ -251,6 +251,7 @@ func TestManaged_AFirstStartWithoutAVoter(t *testing.T) {
 	m.stop(0)
 	m.start(0, "--bootstrap-without", "n2")
 	m.await("--set k v", "")
+	m.says(0, "--drop-master "+m.at(0), "^$") // a lease period after the election, and half a one for a successor
 	m.start(2)
 	m.awaitLog(0, "member=n2 member_id=4")
 }

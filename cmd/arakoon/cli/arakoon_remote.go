@@ -12,8 +12,8 @@ import (
 // exitCollapse is Arakoon's code for a collapse that failed.
 const exitCollapse = 255
 
-// runArakoonRemote does one of Arakoon's actions on the files of one node. They
-// print nothing if they succeed.
+// runArakoonRemote does one of Arakoon's actions on one node. They print nothing if they succeed,
+// and have no time-out: even a drop takes up to two and a half lease periods.
 func (a *app) runArakoonRemote(call *arakoonInvocation) int {
 	ctx, stop := interruptible()
 	defer stop()
@@ -43,6 +43,8 @@ func (a *app) remoteAction(ctx context.Context, call *arakoonInvocation) error {
 	switch call.action {
 	case "--backup-db":
 		return a.backup(ctx, r, args[3], false, func(int64, int64) {})
+	case "--drop-master":
+		return r.do(ctx, wire.OpDropMaster, wire.AppendCommand(nil, wire.OpDropMaster))
 	case "--optimize-db":
 		return r.do(ctx, wire.OpOptDB, wire.AppendCommand(nil, wire.OpOptDB))
 	case "--defrag-db":

@@ -54,7 +54,7 @@ func (a *app) runArakoon(args []string) int {
 		return a.toolEnd(a.runArakoonLog(call))
 	case "--dev-set-store":
 		return a.toolEnd(setInStore(call.args[0], call.args[1], call.args[2]))
-	case "--collapse-remote", "--backup-db", "--optimize-db", "--defrag-db", "--copy-db-to-head":
+	case "--collapse-remote", "--backup-db", "--optimize-db", "--defrag-db", "--copy-db-to-head", "--drop-master":
 		return a.runArakoonRemote(call)
 	case "--dump-store", "--verify-db", "--inspect-store":
 		return a.toolEnd(a.runArakoonStore(call))
@@ -129,8 +129,7 @@ func (a *app) arakoonAction(ctx context.Context, call *arakoonInvocation, out io
 // cluster returns the nodes that the action talks to: the cluster of the configuration, or the one
 // node that the arguments name by address.
 func (c *arakoonInvocation) cluster() (cfg *ini.Config, node string, err error) {
-	switch c.action {
-	case "--ping", "--drop-master":
+	if c.action == "--ping" {
 		// Arakoon's order of arguments: cluster_id ip port.
 		const only = "node"
 		cfg, err := fromEndpoints(c.args[0], []string{only + "=" + net.JoinHostPort(c.args[1], c.args[2])})
@@ -218,8 +217,6 @@ func (r *arakoonRun) doClusterAction(ctx context.Context) error {
 		start := time.Now()
 		version, err := r.c.Ping(ctx, r.node)
 		return r.print(err, fmt.Sprintf("%s\ntook %f\n", version, time.Since(start).Seconds()))
-	case "--drop-master":
-		return r.c.DropMaster(ctx, r.node)
 	}
 	panic("arakoon: an action without a meaning: " + r.invocation.action)
 }
