@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/history"
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
@@ -178,11 +179,13 @@ func (w *watcher) View() (history.View, error) {
 }
 
 // Reserve implements history.Store. A watcher that may have to wait for a large entry's memory holds none
-// meanwhile, or many that begin at once would wait for each other.
+// meanwhile, or many that begin at once would wait for each other. Copying such an entry counts as a long
+// read: it can't be interrupted, and on all processors at once it would keep the loop waiting.
 func (w *watcher) Reserve(bytes int) bool {
-	if bytes > largeMessage {
-		w.quota.release()
-		w.quota.reserved = 0
+	if bytes <= largeMessage {
+		return w.quota.charge(bytes)
 	}
-	return w.quota.charge(bytes)
+	w.quota.release()
+	w.quota.reserved = 0
+	return w.quota.charge(bytes) && w.quota.charge(kvstore.Passing)
 }
