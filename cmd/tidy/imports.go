@@ -32,6 +32,7 @@ var ownRules = []ownRule{
 	{"core/replica", []string{"core", "core/disk", "core/tlog"}, "the effect loop joins node, log and a state machine it knows by interface"},
 	{"kvstore/command", nil, "the vocabulary is shared by store, model and clients, so it drags nothing along"},
 	{"kvstore/watch", nil, "clients link it"},
+	{"kvstore/revised", nil, "the revised key space knows the store as an ordered map"},
 	{"kvstore/history", []string{"core", "kvstore/command", "kvstore/watch"}, "a watcher knows the store by an interface, and no host"},
 	{"kvstore/function", []string{"kvstore/command"}, "an application's functions are linked by its servers and its clients alike"},
 	{"kvstore/function/functiontest", []string{"core", "kvstore", "kvstore/command"}, "functions are tried in the real store"},
