@@ -41,6 +41,7 @@ var ownRules = []ownRule{
 	{"kvstore/tree/treetest", []string{"core", "core/disk", "core/disk/simdisk", "kvstore/tree"}, "crashes need a disk that can crash"},
 	{"kvstore", []string{"core", "core/disk", "kvstore/access", "kvstore/command", "kvstore/tree", "kvstore/history", "kvstore/watch"}, "the state machine needs Instance, a disk and the vocabulary"},
 	{"model", []string{"core", "kvstore/command"}, "an oracle that shares code with what it judges judges nothing"},
+	{"model/revisions", []string{"kvstore/revised"}, "it takes the vocabulary from there, and no logic"},
 	{"sim/trace", nil, "events are plain data for every reader"},
 	{"sim/choice", []string{"core"}, "a choice names a message by its kind, and knows nothing of the cluster that asks"},
 	{"sim/config", []string{"core", "core/replica", "core/tlog", "kvstore/command", "sim/choice"}, "options say what a run is like, and know nothing of the run"},

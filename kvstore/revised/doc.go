@@ -10,7 +10,7 @@
 //	Reader -> Index.Advance -> wake -> Index.Poll -> Watcher.Next(Reader) -> Batch
 //
 // [Execute] is deterministic and total: any bytes give a result, and an update that fails
-// changes nothing.
+// changes nothing. DESIGN.md has the layout, the bounds and the differences from etcd.
 //
 // # Reading order
 //
