@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -11,18 +12,20 @@ import (
 // Builder makes a store file from ascending entries, with full pages and in
 // bounded memory, for the installation of a snapshot.
 type Builder struct {
-	d         disk.Disk
-	path      string
-	file      disk.File
-	w         writer
-	allocator allocator
-	builder   treeBuilder
-	lastKey   string
-	hasLast   bool
-	keys      uint64
-	sum       Digest
-	closed    bool
-	scratch   []byte
+	d           disk.Disk
+	path        string
+	file        disk.File
+	w           writer
+	allocator   allocator
+	builder     treeBuilder
+	lastKey     string
+	hasLast     bool
+	meta        metaPage // has the tops of the trees that are complete
+	inSecond    bool
+	totals      Totals // of the tree that is being built
+	firstTotals Totals // once the second is begun
+	closed      bool
+	scratch     []byte
 }
 
 // partSuffix marks a file that is being built.
@@ -51,12 +54,31 @@ func (b *Builder) Add(key string, value []byte) error {
 	}
 	var digest Digest
 	digest, b.scratch = EntryDigest(b.scratch, key, value)
-	b.keys, b.sum = b.keys+1, b.sum.Add(digest)
+	b.totals = Totals{b.totals.Keys + 1, b.totals.Sum.Add(digest)}
 	b.lastKey, b.hasLast = key, true
 	if b.w.unsynced >= 4*slicePages {
 		return b.w.sync() // in small portions, so that nobody's sync waits for a large one
 	}
 	return nil
+}
+
+// TurnToSecond ends the first tree, unless that was done: what is added from now on goes into the second.
+func (b *Builder) TurnToSecond() error {
+	if b.inSecond {
+		return nil
+	}
+	if err := b.endTree(); err != nil {
+		return err
+	}
+	b.inSecond, b.hasLast, b.lastKey, b.builder = true, false, "", treeBuilder{w: &b.w}
+	b.firstTotals, b.totals = b.totals, Totals{}
+	return nil
+}
+
+func (b *Builder) endTree() error {
+	root, height, err := b.builder.finish()
+	*b.meta.topOf(b.inSecond) = top{root.ptr, height}
+	return err
 }
 
 // Position returns the last key added; false if there is none.
@@ -65,14 +87,36 @@ func (b *Builder) Position() (key string, ok bool) { return b.lastKey, b.hasLast
 // Finish compares key count and content digest with what was announced, and only
 // then makes the file the one at path, durably. Open it then.
 func (b *Builder) Finish(m Meta, wantKeys uint64, wantSum Digest) error {
-	if b.keys != wantKeys || b.sum != wantSum {
-		return fmt.Errorf("%w: %d entries with digest %v, announced were %d with %v", core.ErrSnapshot, b.keys, b.sum, wantKeys, wantSum)
+	return b.FinishBoth(m, Totals{wantKeys, wantSum}, Totals{})
+}
+
+// FinishBoth is Finish for a file that may have a second tree.
+func (b *Builder) FinishBoth(m Meta, first, second Totals) error {
+	if !m.TwoTrees && second.Keys > 0 {
+		assertf("a file would lose the second tree")
 	}
-	top, height, err := b.builder.finish()
-	if err != nil {
+	if err := b.TurnToSecond(); err != nil {
 		return err
 	}
-	meta := metaPage{Meta: m, ckpt: 1, root: top.ptr, height: height}
+	if err := cmp.Or(b.firstTotals.mismatch(first), b.totals.mismatch(second)); err != nil {
+		return err
+	}
+	if err := b.endTree(); err != nil {
+		return err
+	}
+	b.meta.Meta, b.meta.ckpt = m, 1
+	return b.commit(&b.meta)
+}
+
+func (t Totals) mismatch(want Totals) error {
+	if t == want {
+		return nil
+	}
+	return fmt.Errorf("%w: %d entries with digest %v, announced were %d with %v", core.ErrSnapshot, t.Keys, t.Sum, want.Keys, want.Sum)
+}
+
+// commit writes the head of the file, and puts the file in place.
+func (b *Builder) commit(meta *metaPage) error {
 	if err := meta.writeStateBlob(&b.w); err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ type Report struct {
 	Meta      Meta
 	Keys      uint64
 	Sum       Digest
+	Second    Totals // of the second tree
 	Pages     uint64
 	FreePages uint64
 	Findings  []Finding // at most maxFindings
@@ -79,7 +80,8 @@ func Check(d disk.Disk, path string, progress func(done, total uint64)) (Report,
 	if ms.newestUnsynced {
 		c.report.Notes = append(c.report.Notes, fmt.Sprintf("checkpoint %d does not count: its sync was never seen to return", ms.highest))
 	}
-	c.tree()
+	first := c.tree(c.m.top)
+	c.report.Keys, c.report.Sum, c.report.Second = first.Keys, first.Sum, c.tree(c.m.second)
 	c.free()
 	return c.report, nil
 }
@@ -113,13 +115,13 @@ func (c *checker) state() {
 	}
 }
 
-// tree walks over everything reachable.
-func (c *checker) tree() {
-	if c.m.height == 0 {
-		return
+// tree walks over everything that is reachable from a top.
+func (c *checker) tree(t top) Totals {
+	if t.height == 0 {
+		return Totals{}
 	}
-	got := c.page(c.m.root, c.m.height-1, nil, Bound{})
-	c.report.Keys, c.report.Sum = got.keys, got.sum
+	c.hasLast = false
+	return c.page(t.root, t.height-1, nil, Bound{}).totals()
 }
 
 // page verifies a page and all below it, and returns what its pointer should say.

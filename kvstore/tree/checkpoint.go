@@ -25,6 +25,7 @@ type Checkpoint struct {
 	freeList        freeList // a copy of the tree's, so that an aborted checkpoint changes nothing
 	w               writer
 	merge           merge
+	secondChanges   Changes // nil: none
 	group           freeListWriter
 	phase           phase
 	totalEdits      uint64
@@ -44,7 +45,7 @@ type phase uint8
 const (
 	phasePrepare  phase = iota // copy the free list
 	phaseMerge                 // make the changes
-	phaseRoot                  // write what is left of the new tree, and Meta.Extra
+	phaseRoot                  // write what is left of the new tree; then the second tree's merge, or Meta.Extra
 	phaseFree                  // walk over unlinked subtrees
 	phaseCompose               // decide what the free list says
 	phaseFreeList              // write the free list
@@ -93,6 +94,11 @@ func (c *Checkpoint) step() (bool, error) {
 		if err := c.writeRoot(); err != nil {
 			return false, err
 		}
+		if c.meta.TwoTrees && !c.merge.inSecond {
+			c.turnToSecond()
+			c.phase = phaseMerge
+			return false, nil
+		}
 		return true, c.replaceStateBlob()
 	case phaseFree:
 		return c.freeStep()
@@ -125,7 +131,8 @@ func (c *Checkpoint) prepare() error {
 
 func (c *Checkpoint) mergeStep() (bool, error) {
 	if !c.merge.started {
-		return false, c.merge.begin(c.t.newest().root, c.t.newest().height)
+		old := c.t.newest().topOf(c.merge.inSecond)
+		return false, c.merge.begin(old.root, old.height)
 	}
 	if uint64(c.freeList.allocator.end) > maxPages {
 		return false, fmt.Errorf("tree: the store file has reached its limit of 16 TiB: %w", disk.ErrFull)
@@ -140,12 +147,12 @@ const maxPages = 1<<32 - 1<<22
 
 // writeRoot writes what is left of the new tree.
 func (c *Checkpoint) writeRoot() error {
-	top, height, err := c.merge.builder.finish()
+	root, height, err := c.merge.builder.finish()
 	if err != nil {
 		return err
 	}
-	c.meta.root, c.meta.height = top.ptr, height
-	if err := c.merge.dropSep(top.sep); err != nil {
+	*c.meta.topOf(c.merge.inSecond) = top{root.ptr, height}
+	if err := c.merge.dropSep(root.sep); err != nil {
 		return err
 	}
 	return c.merge.dropSep(c.merge.builder.leaf.sep)

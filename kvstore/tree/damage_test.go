@@ -14,7 +14,9 @@ import (
 
 // Every page of a small store in turn has a bit flipped, at many places: check
 // finds it, and what is read then is what was written, or an error.
-func TestDamage_IsFoundAndNeverServed(t *testing.T) {
+func TestDamage_IsFoundAndNeverServed(t *testing.T) { eachTree(t, damageEachPage) }
+
+func damageEachPage(t *testing.T, in inTree) {
 	d := simdisk.NewMem(0)
 	tr, err := Create(d, file, metaAt(0), Options{})
 	require.NoError(t, err)
@@ -23,7 +25,7 @@ func TestDamage_IsFoundAndNeverServed(t *testing.T) {
 	for i := range 4 {
 		c := randomChanges(rng, shape{keys: 200, edits: 90, delete: 200, long: 60, clear: 300})
 		c.edits = append(c.edits, Edit{Key: "zlarge", Value: make([]byte, 20_000+i)})
-		require.NoError(t, finish(tr, tr.Begin(metaAt(i+1), c)))
+		require.NoError(t, finish(tr, in.begin(tr, i+1, c)))
 		m = m.apply(c)
 	}
 	pages := tr.Stats().Pages
@@ -36,7 +38,7 @@ func TestDamage_IsFoundAndNeverServed(t *testing.T) {
 			mask := byte(1) << rng.IntN(8)
 			c := d.Clone()
 			require.NoError(t, c.Flip(file, off, mask))
-			served += readsRight(t, c, m, p)
+			served += readsRight(t, c, in, m, p)
 			rep, err := Check(c, file, nil)
 			if err == nil && rep.Clean() && len(rep.Notes) == 0 && !free(p) && !spare(p, off) {
 				t.Fatalf("a bit of page %d at %d is flipped, and check is content", p, off)
@@ -66,13 +68,13 @@ func freePages(t *testing.T, d disk.Disk) func(p uint64) bool {
 
 // readsRight reads everything that can be read, and returns how much that was. A
 // meta page that is gone takes the tree back by a checkpoint, which is right too.
-func readsRight(t *testing.T, d disk.Disk, m model, p uint64) int {
+func readsRight(t *testing.T, d disk.Disk, in inTree, m model, p uint64) int {
 	tr, err := Open(d, file, Options{})
 	if err != nil {
 		return 0
 	}
 	defer tr.Close()
-	r := tr.Root()
+	r := in.root(tr)
 	defer r.Release()
 	if p < firstPage && r.Meta().Applied != 4 {
 		return 0

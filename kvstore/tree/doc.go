@@ -4,6 +4,7 @@
 // # Picture
 //
 //	meta 0, meta 1 ──> root ──> branches ──> leaves ──> blobs (large values, long keys)
+//	       ├─────────> the root of a second tree, if there is one
 //	       ├─────────> free list (free pages, subtrees to be freed)
 //	       └─────────> state that doesn't fit the meta page, if there is any
 //
@@ -22,7 +23,7 @@
 //
 // # Reading order
 //
-//   - The API: tree.go, changes.go, errors.go, digest.go.
+//   - The API: tree.go, changes.go, errors.go, digest.go, second.go.
 //   - Formats: page.go, cell.go, blob.go, meta.go, extra.go.
 //   - Reading: root.go, value.go, cursor.go, pagereader.go, cache.go.
 //   - A checkpoint: checkpoint.go (phases and slices), merge.go (the walk along the changes),

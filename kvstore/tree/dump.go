@@ -2,6 +2,7 @@ package tree
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 
@@ -11,7 +12,7 @@ import (
 // SlotStat is one of the two meta slots.
 type SlotStat struct {
 	Checkpoint uint64 // its number
-	Meta       Meta   // without State and Extra if it has an Extra
+	Meta       Meta   // without State and Extra if it has an Extra or two trees
 	Newest     bool
 	Bad        string // why it can't be used; empty: it can
 }
@@ -23,6 +24,7 @@ type FileStat struct {
 	Height        int
 	Keys          uint64
 	Sum           Digest
+	Second        Totals // of the second tree; the three before are of the first, the pages of both
 	LeafPages     uint64
 	BranchPages   uint64
 	OverflowPages uint64
@@ -65,7 +67,7 @@ func Stat(d disk.Disk, path string) (FileStat, error) {
 		return FileStat{}, err
 	}
 	defer o.file.Close()
-	st := FileStat{Pages: uint64(o.m.pages), Height: o.m.height, Keys: o.m.root.keys, Sum: o.m.root.sum}
+	st := FileStat{Pages: uint64(o.m.pages), Height: o.m.height, Keys: o.m.root.keys, Sum: o.m.root.sum, Second: o.m.second.root.totals()}
 	if st.FileBytes, err = o.file.Size(); err != nil {
 		return FileStat{}, fmt.Errorf("tree: %s: %w", path, err)
 	}
@@ -82,7 +84,7 @@ func Stat(d disk.Disk, path string) (FileStat, error) {
 	st.FreePages, st.FreeListPages, st.ToFree = l.allocator.availPages+l.allocator.pendingPages, uint64(len(l.chain)), uint64(len(l.toFree))
 	st.OverflowPages = uint64(o.m.blob.pages)
 	used := uint64(0)
-	err = o.walk(o.m.root.ref, o.m.height-1, func(page []byte, level int) error {
+	count := func(page []byte, level int) error {
 		if level > 0 {
 			st.BranchPages++
 			return nil
@@ -97,7 +99,8 @@ func Stat(d disk.Disk, path string) (FileStat, error) {
 			}
 		}
 		return nil
-	})
+	}
+	err = errors.Join(o.walk(o.m.root.ref, o.m.height-1, count), o.walk(o.m.second.root.ref, o.m.second.height-1, count))
 	if st.LeafPages > 0 {
 		st.LeafFill = int(used * 100 / (st.LeafPages * PageSize))
 	}
@@ -128,7 +131,7 @@ func (o *inspection) walk(r ref, level int, fn func(page []byte, level int) erro
 	return nil
 }
 
-// Rescue calls begin with the meta of a store file, then fn with every entry that can be
+// Rescue calls begin with the meta of a store file, then fn with every entry of the first tree that can be
 // read, in order, and damaged with what can't: what stands behind a damaged page is still
 // there to be saved. fn may be nil.
 func Rescue(d disk.Disk, path string, begin func(Meta), fn func(key, value []byte) error, damaged func(error)) error {
@@ -189,9 +192,12 @@ func Dump(w io.Writer, d disk.Disk, path string, values bool) error {
 	} else {
 		fmt.Fprintf(out, "lists pages=%d free=%d waiting=%d to_free=%d\n", len(l.chain), l.allocator.availPages, l.allocator.pendingPages, len(l.toFree))
 	}
-	err = o.walk(o.m.root.ref, o.m.height-1, func(page []byte, level int) error {
-		return o.dumpPage(out, page, level, values)
-	})
+	dump := func(page []byte, level int) error { return o.dumpPage(out, page, level, values) }
+	err = o.walk(o.m.root.ref, o.m.height-1, dump)
+	if t := o.m.second; err == nil && o.m.TwoTrees {
+		fmt.Fprintf(out, "second tree keys=%d digest=%v height=%d\n", t.root.keys, t.root.sum, t.height)
+		err = o.walk(t.root.ref, t.height-1, dump)
+	}
 	if flushed := out.Flush(); err == nil {
 		err = flushed
 	}

@@ -1,6 +1,7 @@
 package tree
 
-// A checkpoint with a Meta.Extra keeps that, behind its State, in a blob. Each checkpoint writes
+// A checkpoint with a Meta.Extra keeps that, behind its State, in a blob. So does one with two
+// trees, whose meta page has no space for a long State. Each checkpoint writes
 // the blob anew and frees the one before, so vacuum never has to move it.
 
 // MaxExtra is the longest Meta.Extra, in bytes.
@@ -14,7 +15,7 @@ type stateBlob struct {
 
 // writeStateBlob writes the blob of m, if it needs one.
 func (m *metaPage) writeStateBlob(w *writer) error {
-	if len(m.Extra) == 0 {
+	if len(m.Extra) == 0 && (!m.TwoTrees || len(m.State) == 0) {
 		return nil
 	}
 	if len(m.Extra) > MaxExtra {

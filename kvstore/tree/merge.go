@@ -17,7 +17,8 @@ type merge struct {
 	hasEdit   bool // edit is valid and not yet applied
 	editsDone uint64
 	started   bool
-	pagesRead int // pages read in this slice
+	inSecond  bool // it walks the second tree
+	pagesRead int  // pages read in this slice
 
 	page   []byte // buffer for one page
 	leaves readAhead
@@ -43,6 +44,18 @@ type oldLeaf struct {
 	sep       separator // handed to the builder when rewriting begins
 	hi        Bound
 	rewriting bool // the old page is freed, and its entries go to the builder
+}
+
+func (c *Checkpoint) newMerge() merge {
+	f := c.t.f
+	return merge{f: f, w: &c.w, builder: treeBuilder{w: &c.w}, freeList: &c.freeList, page: make([]byte, PageSize), leaves: readAhead{f: f, window: 1}}
+}
+
+// setChanges says what to apply; nil: nothing.
+func (m *merge) setChanges(changes Changes) {
+	if changes != nil {
+		m.cleared, m.edits = changes.Cleared(), changes.Edits()
+	}
 }
 
 // nextEdit advances to the next edit.

@@ -20,11 +20,17 @@ import (
 // A checkpoint with a Meta.Extra has version 2, and in place of the state (extra.go)
 //
 //	+100 blob 20 | +120 length of Extra u32
+//
+// One with Meta.TwoTrees has version 3: the same, also without an Extra, and then (second.go)
+//
+//	+124 root pointer of the second tree 40 | +164 its height u32
 const (
-	metaVersion = 1
-	blobVersion = 2
-	metaState   = 100
-	metaCRC     = PageSize - 4
+	metaVersion     = 1
+	blobVersion     = 2
+	twoTreesVersion = 3
+	metaState       = 100
+	metaSecond      = 124
+	metaCRC         = PageSize - 4
 
 	// MaxState is the longest Meta.State, in bytes.
 	MaxState = metaCRC - metaState
@@ -41,14 +47,33 @@ type Meta struct {
 	Installed bool          // it came by a snapshot, not from the own log
 	State     []byte        // the store's own bytes, at most MaxState
 	Extra     []byte        // more of them, at most MaxExtra; they cost pages in every checkpoint
+	// TwoTrees says that the file has a second tree, which may be empty. Builds that know only one
+	// refuse such a file. Once set, it is set in every later checkpoint.
+	TwoTrees bool
 }
+
+// top is where a tree begins. That of an empty tree is zero.
+type top struct {
+	root   pointer
+	height int
+}
+
+func (t top) put(b []byte) {
+	t.root.put(b)
+	le.PutUint32(b[40:], uint32(t.height))
+}
+
+func getTop(b []byte) top { return top{getPointer(b), int(le.Uint32(b[40:]))} }
+
+// possible reports whether height and root fit each other.
+func (t top) possible() bool { return t.height <= maxHeight && (t.height == 0) == (t.root.page == 0) }
 
 // metaPage is a decoded meta slot. If it has a blob, State and Extra are empty until that is read.
 type metaPage struct {
 	Meta
 	ckpt     uint64 // 0: the slot is bad
-	root     pointer
-	height   int
+	top             // of the first tree
+	second   top
 	pages    uint32
 	freeList ref
 	blob     stateBlob
@@ -65,8 +90,7 @@ func (m *metaPage) encode() []byte {
 	}
 	le.PutUint64(b[16:], m.ckpt)
 	le.PutUint64(b[24:], uint64(m.Applied))
-	m.root.put(b[32:])
-	le.PutUint32(b[72:], uint32(m.height))
+	m.top.put(b[32:])
 	le.PutUint32(b[76:], m.pages)
 	m.freeList.put(b[80:])
 	m.putState(b)
@@ -74,9 +98,9 @@ func (m *metaPage) encode() []byte {
 	return b
 }
 
-// putState writes the state, or where it is, and the version that says which.
+// putState writes the state, or where it is, the second tree's top, and the version that says which.
 func (m *metaPage) putState(b []byte) {
-	if !m.blob.valid() {
+	if !m.blob.valid() && !m.TwoTrees {
 		le.PutUint32(b[8:], metaVersion)
 		le.PutUint32(b[96:], uint32(len(m.State)))
 		copy(b[metaState:], m.State)
@@ -85,6 +109,10 @@ func (m *metaPage) putState(b []byte) {
 	le.PutUint32(b[8:], blobVersion)
 	le.PutUint32(b[96:], uint32(m.blob.stateBytes))
 	copy(b[metaState:], le.AppendUint32(m.blob.append(nil), uint32(m.blob.extraBytes)))
+	if m.TwoTrees {
+		le.PutUint32(b[8:], twoTreesVersion)
+		m.second.put(b[metaSecond:])
+	}
 }
 
 // getState reads what putState wrote. It returns false for lengths or a blob that can't be.
@@ -99,7 +127,10 @@ func (m *metaPage) getState(b []byte) bool {
 	}
 	extra := le.Uint32(b[metaState+blobRefSize:])
 	m.blob = stateBlob{getBlobRef(b[metaState:]), int(n), int(extra)}
-	return m.blob.valid() && !m.blob.more && extra > 0 && extra <= MaxExtra
+	if m.TwoTrees = le.Uint32(b[8:]) == twoTreesVersion; m.TwoTrees {
+		m.second = getTop(b[metaSecond:])
+	}
+	return (m.TwoTrees || extra > 0) && extra <= MaxExtra && m.blob.valid() == (n+extra > 0) && !m.blob.more
 }
 
 // decodeMeta reads a slot. Foreign bytes give an error, never a panic.
@@ -113,12 +144,11 @@ func decodeMeta(b []byte) (metaPage, error) {
 		return metaPage{}, fmt.Errorf("%w: it does not begin like one", ErrForeign)
 	case le.Uint32(b[metaCRC:]) != checksum(b[:metaCRC]):
 		return metaPage{}, fmt.Errorf("%w: checksum of a meta page", ErrDamaged)
-	case le.Uint32(b[8:]) != metaVersion && le.Uint32(b[8:]) != blobVersion:
-		return metaPage{}, fmt.Errorf("%w: version %d, this program reads up to %d; start the newer program", ErrNewer, le.Uint32(b[8:]), blobVersion)
+	case le.Uint32(b[8:]) < metaVersion || le.Uint32(b[8:]) > twoTreesVersion:
+		return metaPage{}, fmt.Errorf("%w: version %d, this program reads up to %d; start the newer program", ErrNewer, le.Uint32(b[8:]), twoTreesVersion)
 	}
-	m := metaPage{ckpt: le.Uint64(b[16:]), root: getPointer(b[32:]), height: int(le.Uint32(b[72:])),
-		pages: le.Uint32(b[76:]), freeList: getRef(b[80:])}
-	if m.ckpt == 0 || !m.getState(b) || m.pages < firstPage || m.height > maxHeight || (m.height == 0) != (m.root.page == 0) {
+	m := metaPage{ckpt: le.Uint64(b[16:]), top: getTop(b[32:]), pages: le.Uint32(b[76:]), freeList: getRef(b[80:])}
+	if m.ckpt == 0 || !m.getState(b) || m.pages < firstPage || !m.top.possible() || !m.second.possible() {
 		return metaPage{}, fmt.Errorf("%w: a meta page that can't be", ErrDamaged)
 	}
 	m.Applied, m.Installed = core.Instance(le.Uint64(b[24:])), le.Uint32(b[12:])&1 != 0

@@ -8,14 +8,17 @@ import (
 // Root is the immutable content of one checkpoint. Many goroutines may read it
 // while it is retained; its pages are not used again before it is released.
 type Root struct {
-	f    *pageReader
-	meta metaPage
-	refs atomic.Int64
+	f      *pageReader
+	meta   metaPage
+	refs   *atomic.Int64
+	second *Root // nil in the second itself
 }
 
 func newRoot(f *pageReader, m metaPage) *Root {
-	r := &Root{f: f, meta: m}
+	r := &Root{f: f, meta: m, refs: new(atomic.Int64)}
 	r.refs.Store(1)
+	m.top = m.second
+	r.second = &Root{f: f, meta: m, refs: r.refs}
 	return r
 }
 

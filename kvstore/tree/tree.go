@@ -41,9 +41,9 @@ type Tree struct {
 	running  *Checkpoint
 	fatalErr error // once set, no checkpoint may begin
 
-	vacuumResumeKey string // the key at which the next vacuum continues
-	vacuumPasses    int    // complete passes over the tree since the file last shrank
-	idleUpkeeps     int    // consecutive checkpoints of upkeep without progress
+	vacuumResumeAt vacuumPlace // where the next vacuum continues
+	vacuumPasses   int         // complete passes over the trees since the file last shrank
+	idleUpkeeps    int         // consecutive checkpoints of upkeep without progress
 	// shortest is the file's minimum length since the last checkpoint with changes.
 	shortest fileLength
 }
@@ -176,14 +176,7 @@ func (t *Tree) reusableThrough() uint64 {
 // Begin starts a checkpoint of the newest one with changes on top; nil changes
 // nothing. The owner then lets its slices run (Checkpoint.Run) until Done, on any
 // goroutine, and takes it with Finish. One at a time: a second one panics.
-func (t *Tree) Begin(m Meta, changes Changes) *Checkpoint {
-	c := t.begin(m)
-	c.hasChanges = true
-	if changes != nil {
-		c.merge.cleared, c.merge.edits, c.totalEdits = changes.Cleared(), changes.Edits(), uint64(changes.Len())
-	}
-	return c
-}
+func (t *Tree) Begin(m Meta, changes Changes) *Checkpoint { return t.BeginBoth(m, changes, nil) }
 
 func (t *Tree) begin(m Meta) *Checkpoint {
 	if t.running != nil || t.fatalErr != nil {
@@ -193,8 +186,7 @@ func (t *Tree) begin(m Meta) *Checkpoint {
 	c.meta = metaPage{Meta: m, ckpt: t.highest + 1}
 	t.highest++
 	c.w = writer{f: t.f, ckpt: c.meta.ckpt, allocator: &c.freeList.allocator}
-	c.merge = merge{f: t.f, w: &c.w, freeList: &c.freeList, page: make([]byte, PageSize), leaves: readAhead{f: t.f, window: 1}}
-	c.merge.builder.w = &c.w
+	c.merge = c.newMerge()
 	t.running = c
 	return c
 }
@@ -205,7 +197,7 @@ func (t *Tree) BeginUpkeep() *Checkpoint {
 	c := t.begin(t.Meta())
 	if t.needsVacuum() {
 		used := uint64(t.freeList.allocator.end) - t.freeList.allocator.availPages - t.freeList.allocator.pendingPages
-		c.merge.mover = &mover{tailStart: uint32(used + used/16 + t.vacuumPages/16), budget: moveBudget, startKey: t.vacuumResumeKey}
+		c.merge.mover = &mover{tailStart: uint32(used + used/16 + t.vacuumPages/16), budget: moveBudget, startAt: t.vacuumResumeAt}
 	}
 	return c
 }
@@ -281,8 +273,9 @@ func (t *Tree) truncateUnused() (err error) {
 func (t *Tree) trackVacuumProgress(c *Checkpoint) {
 	further := false
 	if v := c.merge.mover; v != nil {
-		further = v.movedBlob || v.budget < moveBudget && v.resumeKey > v.startKey && t.vacuumPasses < maxIdle
-		if t.vacuumResumeKey = v.resumeKey; v.resumeKey == "" {
+		advanced := v.startAt.before(v.resumeAt)
+		further = v.movedBlob || v.budget < moveBudget && advanced && t.vacuumPasses < maxIdle
+		if t.vacuumResumeAt = v.resumeAt; v.resumeAt.key == "" && !advanced {
 			t.vacuumPasses++
 		}
 	}
@@ -326,7 +319,7 @@ type Stats struct {
 	ToFree      uint64 // unlinked subtrees that wait to be walked
 	VacuumPages uint64 // by how much a running vacuum wants to shrink the file; 0: none
 	Height      int    // levels, 0 for an empty tree
-	Keys        uint64
+	Keys        uint64 // like Height, of the first tree
 	Checkpoint  uint64 // number of the newest checkpoint
 	Upkeep      bool   // a checkpoint without changes would free or move pages
 }

@@ -16,12 +16,33 @@ const minTrimDivisor = 64
 // mover is the state of vacuum within one checkpoint. Vacuum moves pages from the tail of the
 // file to lower free pages, so that the tail can be cut off.
 type mover struct {
-	tailStart uint32 // pages from here on are moved
-	budget    int    // how many more pages may be moved
-	startKey  string // earlier checkpoints have visited the keys below it
-	resumeKey string // the next checkpoint's startKey; "" after a complete pass
+	tailStart uint32      // pages from here on are moved
+	budget    int         // how many more pages may be moved
+	startAt   vacuumPlace // earlier checkpoints have visited what lies before it
+	resumeAt  vacuumPlace // the next checkpoint's startAt; zero after a complete pass
 	ended     bool
 	movedBlob bool // a blob lies further down now
+}
+
+// vacuumPlace is a place in a pass of vacuum, which walks the first tree and then the second.
+type vacuumPlace struct {
+	inSecond bool
+	key      string
+}
+
+func (p vacuumPlace) before(q vacuumPlace) bool {
+	if p.inSecond != q.inSecond {
+		return q.inSecond
+	}
+	return p.key < q.key
+}
+
+// visited reports whether earlier checkpoints of this pass have seen all keys of a tree below hi.
+func (v *mover) visited(inSecond bool, hi Bound) bool {
+	if inSecond != v.startAt.inSecond {
+		return v.startAt.inSecond
+	}
+	return hi.Some && hi.Key <= v.startAt.key
 }
 
 // mustMove reports whether vacuum needs the subtree to be rewritten. It ends this checkpoint's
@@ -29,11 +50,11 @@ type mover struct {
 // would make the file longer.
 func (m *merge) mustMove(ptr pointer, level int, sep separator, hi Bound) bool {
 	v := m.mover
-	if v == nil || v.ended || hi.Some && hi.Key <= v.startKey {
+	if v == nil || v.ended || v.visited(m.inSecond, hi) {
 		return false
 	}
 	if v.budget <= 0 || !m.w.allocator.anyBelow(v.tailStart) {
-		v.resumeKey, v.ended = string(sep.key), true
+		v.resumeAt, v.ended = vacuumPlace{m.inSecond, string(sep.key)}, true
 		return false
 	}
 	if ptr.page >= v.tailStart {

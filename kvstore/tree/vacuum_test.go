@@ -13,13 +13,18 @@ import (
 // TestVacuum_LeavesFewFreePages has random histories of values that take several pages
 // each, or several runs of pages, and leaves the file alone then: little of it stays free.
 // What lies at its end may need a hole that is large enough, and then another one.
-func TestVacuum_LeavesFewFreePages(t *testing.T) {
+func TestVacuum_LeavesFewFreePages(t *testing.T) { eachTree(t, vacuumLeavesFewFreePages) }
+
+func vacuumLeavesFewFreePages(t *testing.T, in inTree) {
 	for _, c := range []struct{ vacuum, longest, histories int }{
 		{vacuum: 16, longest: 20_000, histories: 100},
 		{vacuum: 64, longest: 400_000, histories: 24},
 	} {
 		for seed := range uint64(c.histories) {
-			tr := busyTree(t, rand.New(rand.NewPCG(seed, 1)), c.vacuum, c.longest)
+			if in == inSecond && seed%3 != 0 {
+				continue
+			}
+			tr := busyTree(t, in, rand.New(rand.NewPCG(seed, 1)), c.vacuum, c.longest)
 			for rounds := 0; tr.Stats().Upkeep; rounds++ {
 				require.Less(t, rounds, 50, "it ends")
 				require.NoError(t, finish(tr, tr.BeginUpkeep()))
@@ -32,7 +37,7 @@ func TestVacuum_LeavesFewFreePages(t *testing.T) {
 }
 
 // busyTree returns a tree with some checkpoints behind it, and some upkeep between them.
-func busyTree(t *testing.T, rng *rand.Rand, vacuum, longest int) *Tree {
+func busyTree(t *testing.T, in inTree, rng *rand.Rand, vacuum, longest int) *Tree {
 	tr, err := Create(simdisk.NewMem(0), "store", metaAt(0), Options{Cache: NewCache(1 << 20), VacuumPages: vacuum})
 	require.NoError(t, err)
 	for n := range 1 + rng.IntN(25) {
@@ -42,7 +47,7 @@ func busyTree(t *testing.T, rng *rand.Rand, vacuum, longest int) *Tree {
 				e.Value = make([]byte, rng.IntN(longest))
 			}
 		}
-		require.NoError(t, finish(tr, tr.Begin(metaAt(n+1), c)))
+		require.NoError(t, finish(tr, in.begin(tr, n+1, c)))
 		for k := rng.IntN(4); k > 0 && tr.Stats().Upkeep; k-- {
 			require.NoError(t, finish(tr, tr.BeginUpkeep()))
 		}

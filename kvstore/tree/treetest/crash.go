@@ -134,7 +134,7 @@ func (h *history) olderFound(image *simdisk.Mem) error {
 // again makes a checkpoint on what a power loss left, lets the power fail in the
 // middle of it, looks, and makes one that ends well.
 func (h *history) again(image *simdisk.Mem, at core.Instance) error {
-	c := h.profile.changes(h.rng)
+	c := h.changes(h.at + 1)
 	next := h.models[at].with(c)
 	later := h.at + 1
 	t, err := tree.Open(image, path, h.options())
@@ -142,7 +142,7 @@ func (h *history) again(image *simdisk.Mem, at core.Instance) error {
 		return err
 	}
 	image.FailAfter(h.rng.IntN(12))
-	cp := t.Begin(metaOf(later), c)
+	cp := begin(t, later, c)
 	for err == nil && !cp.Done() {
 		err = cp.Run()
 	}
@@ -172,7 +172,7 @@ func (h *history) again(image *simdisk.Mem, at core.Instance) error {
 		return fmt.Errorf("the second power loss: %w", err)
 	}
 	r.Release()
-	cp = t.Begin(metaOf(later+1), h.profile.changes(h.rng))
+	cp = begin(t, later+1, h.changes(later+1))
 	for !cp.Done() {
 		if err := cp.Run(); err != nil {
 			return err

@@ -21,6 +21,7 @@ type Options struct {
 // Result counts what a run did.
 type Result struct {
 	Checkpoints int // finished, in the history
+	TwoTrees    int // of them, that have a second tree
 	Operations  int // of the history, at each of which the power failed
 	Images      int // disks that were looked at
 	Twice       int // of them, that lost power again in the first checkpoint after
@@ -33,6 +34,7 @@ type Result struct {
 // Add sums up two results.
 func (r *Result) Add(o Result) {
 	r.Checkpoints += o.Checkpoints
+	r.TwoTrees += o.TwoTrees
 	r.Operations += o.Operations
 	r.Images += o.Images
 	r.Twice += o.Twice
@@ -44,8 +46,8 @@ func (r *Result) Add(o Result) {
 
 // String prints the figures.
 func (r Result) String() string {
-	return fmt.Sprintf("checkpoints=%d operations=%d images=%d twice=%d failed_syncs=%d full=%d older=%d cuts=%d",
-		r.Checkpoints, r.Operations, r.Images, r.Twice, r.FailedSyncs, r.Full, r.Older, r.Cuts)
+	return fmt.Sprintf("checkpoints=%d two_trees=%d operations=%d images=%d twice=%d failed_syncs=%d full=%d older=%d cuts=%d",
+		r.Checkpoints, r.TwoTrees, r.Operations, r.Images, r.Twice, r.FailedSyncs, r.Full, r.Older, r.Cuts)
 }
 
 // Run makes the history of a seed and breaks it at every operation. The error says
@@ -55,6 +57,8 @@ func Run(seed uint64, o Options) (Result, error) {
 	o.Images = cmp.Or(o.Images, 3)
 	h := &history{o: o, rng: rand.New(rand.NewPCG(seed, 0x7472656574657374)), mem: simdisk.NewMem(0)}
 	h.profile = profiles[h.rng.IntN(len(profiles))]
+	h.secondProfile = profiles[h.rng.IntN(len(profiles))]
+	h.secondFrom = core.Instance(2 + h.rng.IntN(o.Checkpoints*3/2)) // some histories end before
 	h.models = map[core.Instance]model{0: {}}
 	err := h.run()
 	if err != nil {
@@ -70,6 +74,9 @@ type history struct {
 	mem     *simdisk.Mem
 	profile profile
 	result  Result
+
+	secondProfile profile
+	secondFrom    core.Instance // the first checkpoint with two trees
 
 	tree   *tree.Tree
 	at     core.Instance // of the newest checkpoint that may be durable
@@ -142,10 +149,34 @@ func (h *history) options() tree.Options {
 	return tree.Options{Cache: tree.NewCache(64 << 10), VacuumPages: 8}
 }
 
+// changes makes up those of the checkpoint of an instance. Now and then one of two trees has none.
+func (h *history) changes(i core.Instance) bothChanges {
+	c := bothChanges{first: h.profile.changes(h.rng)}
+	if i < h.secondFrom {
+		return c
+	}
+	switch c.second = h.secondProfile.changes(h.rng); h.rng.IntN(6) {
+	case 0:
+		c.first = &changes{}
+	case 1:
+		c.second = &changes{}
+	}
+	return c
+}
+
+// begin starts the checkpoint of an instance.
+func begin(t *tree.Tree, i core.Instance, c bothChanges) *tree.Checkpoint {
+	m := metaOf(i)
+	if m.TwoTrees = c.second != nil; m.TwoTrees {
+		return t.BeginBoth(m, c.first, c.second)
+	}
+	return t.Begin(m, c.first)
+}
+
 // checkpoint makes random changes, now and then with something in the way.
 func (h *history) checkpoint() error {
 	i := h.at + 1
-	c := h.profile.changes(h.rng)
+	c := h.changes(i)
 	h.models[i] = h.models[h.at].with(c)
 	switch {
 	case h.chance(8):
@@ -155,7 +186,7 @@ func (h *history) checkpoint() error {
 	case h.chance(15):
 		return h.failedSync(i, c)
 	}
-	return h.finish(h.tree.Begin(metaOf(i), c), i)
+	return h.finish(begin(h.tree, i, c), i)
 }
 
 // finish lets a checkpoint run to its end.
@@ -173,6 +204,9 @@ func (h *history) finish(c *tree.Checkpoint, i core.Instance) error {
 	}
 	h.sure = h.floor(h.tree)
 	h.result.Checkpoints++
+	if h.tree.Meta().TwoTrees {
+		h.result.TwoTrees++
+	}
 	return h.agrees()
 }
 
@@ -200,10 +234,10 @@ func (h *history) agrees() error {
 }
 
 // abandoned drops a checkpoint after some slices.
-func (h *history) abandoned(c *changes) error {
+func (h *history) abandoned(c bothChanges) error {
 	at := h.at
 	h.at++
-	cp := h.tree.Begin(metaOf(h.at), c)
+	cp := begin(h.tree, h.at, c)
 	for h.chance(50) && !cp.Done() {
 		if cp.Run() != nil {
 			return h.finish(cp, h.at)
@@ -218,11 +252,11 @@ func (h *history) abandoned(c *changes) error {
 }
 
 // full lets the disk fill up under a checkpoint, and relieves it.
-func (h *history) full(c *changes) error {
+func (h *history) full(c bothChanges) error {
 	at := h.at
 	h.at++
 	h.mem.SetCapacity(max(h.mem.Used()+int64(h.rng.IntN(4))*tree.PageSize, 1))
-	cp := h.tree.Begin(metaOf(h.at), c)
+	cp := begin(h.tree, h.at, c)
 	var err error
 	for err == nil && !cp.Done() {
 		err = cp.Run()
@@ -241,13 +275,13 @@ func (h *history) full(c *changes) error {
 
 // failedSync lets a sync of a checkpoint fail in one of the ways that are known. The
 // process ends, and the next one goes on from what reads show then.
-func (h *history) failedSync(i core.Instance, c *changes) error {
+func (h *history) failedSync(i core.Instance, c bothChanges) error {
 	h.at = i
 	faults := []simdisk.SyncFault{simdisk.SyncFails, simdisk.SyncKeeps, simdisk.SyncReverts, simdisk.SyncLate, simdisk.SyncFalseAlarm}
 	fault := faults[h.rng.IntN(len(faults))]
 	h.late = h.late || fault == simdisk.SyncLate
 	h.mem.FailSyncAs(1+h.rng.IntN(4), fault, func(simdisk.Op) bool { return h.chance(50) })
-	cp := h.tree.Begin(metaOf(i), c)
+	cp := begin(h.tree, i, c)
 	var err error
 	for err == nil && !cp.Done() {
 		err = cp.Run()

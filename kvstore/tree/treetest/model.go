@@ -15,9 +15,34 @@ import (
 )
 
 // model is what a store file must contain.
-type model map[string]string
+type model struct{ first, second entries }
 
-// changes are those of one checkpoint.
+// bothChanges are those of one checkpoint; second is nil while the file has one tree.
+type bothChanges struct{ first, second *changes }
+
+func (m model) with(c bothChanges) model {
+	m.first = m.first.with(c.first)
+	if c.second != nil {
+		m.second = m.second.with(c.second)
+	}
+	return m
+}
+
+// compare looks for the first thing in a root that differs from the model.
+func (m model) compare(r *tree.Root) error {
+	if r.Meta().TwoTrees != (m.second != nil) {
+		return fmt.Errorf("two trees: %v, expected the opposite", r.Meta().TwoTrees)
+	}
+	if err := m.second.compare(r.Second()); err != nil {
+		return fmt.Errorf("second tree: %w", err)
+	}
+	return errors.Join(m.first.compare(r), compareMeta(r.Meta()))
+}
+
+// entries are what one tree must contain.
+type entries map[string]string
+
+// changes are those of one tree.
 type changes struct {
 	cleared []tree.Range
 	edits   []tree.Edit
@@ -38,9 +63,10 @@ func (e *edits) Next() (tree.Edit, bool) {
 	return next, true
 }
 
-// with returns the model after changes.
-func (m model) with(c *changes) model {
-	out := maps.Clone(m)
+// with returns the entries after changes; never nil.
+func (m entries) with(c *changes) entries {
+	out := entries{}
+	maps.Copy(out, m)
 	maps.DeleteFunc(out, func(key, _ string) bool {
 		return slices.ContainsFunc(c.cleared, func(r tree.Range) bool {
 			return key >= r.Lo && (!r.Hi.Some || key < r.Hi.Key)
@@ -128,8 +154,8 @@ func (p *profile) bytes(rng *rand.Rand) []byte {
 }
 
 // compare reads all of a root, in both directions, and looks for the first thing
-// that differs from the model.
-func (m model) compare(r *tree.Root) error {
+// that differs from the entries.
+func (m entries) compare(r *tree.Root) error {
 	keys := slices.Sorted(maps.Keys(m))
 	if r.Keys() != uint64(len(keys)) {
 		return fmt.Errorf("%d keys, expected %d", r.Keys(), len(keys))
@@ -155,7 +181,7 @@ func (m model) compare(r *tree.Root) error {
 	if n != 0 || c.Err() != nil {
 		return errors.Join(fmt.Errorf("backwards: %d keys are missing", n), c.Err())
 	}
-	return compareMeta(r.Meta())
+	return nil
 }
 
 // checked looks for what Check finds.

@@ -24,6 +24,8 @@ func TestPowerLossAtEveryOperation(t *testing.T) {
 		all.Add(r)
 	}
 	t.Log(all)
+	require.NotZero(t, all.TwoTrees)
+	require.Less(t, all.TwoTrees, all.Checkpoints)
 	require.NotZero(t, all.Twice)
 	require.NotZero(t, all.FailedSyncs)
 	require.NotZero(t, all.Full)
