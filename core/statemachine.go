@@ -41,6 +41,8 @@ type StateMachine interface {
 	// Setting returns what the applied waivers come to (SettingAfter), encoded; nil:
 	// there was none.
 	Setting() []byte
+	// Duties returns what a master does for the state by its own clock; always the same.
+	Duties() Duties
 
 	// Full says that there is no room in memory before the running checkpoint has come
 	// further: apply waits, and a master admits nothing more. Not during Apply.
@@ -90,6 +92,26 @@ type StateMachine interface {
 	// Close gives up the files. Not while anything runs.
 	Close() error
 }
+
+// Duties is the part of a state machine that depends on time. Apply never does: the master decides, and says
+// so in updates of its own. All methods belong to the owner of the Replica, and may be called during Apply
+// unless they say otherwise.
+type Duties interface {
+	// Observe takes in what has been applied or adopted since the last call. Not during Apply.
+	Observe(now Time)
+	// Lead says that this node has just got the read lease, and has observed its barrier. The other methods
+	// are called only while it keeps that lease.
+	Lead(now Time, b Ballot)
+	// Due is when Updates has something to give; Never: not before the next Observe or Answer.
+	Due() Time
+	// Updates returns a batch of at most MaxDutyBytes to propose. It may be lost, or chosen under a later master.
+	Updates(now Time) [][]byte
+	// Answer answers a host's question. One that is not ready is put again after each Observe.
+	Answer(now Time, question any) (answer any, ready bool)
+}
+
+// MaxDutyBytes bounds a batch of a master's own updates.
+const MaxDutyBytes = 96 << 10
 
 // ReleaseResult lets go of what a result of Apply may hold in the state machine. The code that
 // has used or drops one calls it, once.

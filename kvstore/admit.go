@@ -1,9 +1,11 @@
 package kvstore
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
 )
 
 // Admit implements core.StateMachine: the update can be decoded, keeps the limits,
@@ -16,6 +18,10 @@ func (s *Store) Admit(update []byte) error {
 	}
 	if err := s.opts.Functions.Check(u); err != nil {
 		return err
+	}
+	_, bare := command.Caller(u)
+	if f, ok := bare.(command.FeatureUpdate); ok {
+		return cmp.Or(s.opts.Limits.Check(u), admitFeatureUpdate(f))
 	}
 	return s.opts.Limits.Check(u)
 }
@@ -43,6 +49,9 @@ func grows(u command.Update) bool {
 		return slices.ContainsFunc(u.Updates, grows)
 	case command.UpdateAs:
 		return grows(u.Update)
+	case command.Revised:
+		request, err := revised.Decode(u.Request)
+		return err == nil && revised.Grows(request)
 	default:
 		return false
 	}

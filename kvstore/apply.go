@@ -9,8 +9,8 @@ import (
 )
 
 // Apply implements core.StateMachine: one result per update of a batch, none for control
-// entries. A result is a command.Result, or a *Pending whose value is still to be read. A
-// value that can't be decoded changes nothing. After an error the store is of no more use.
+// entries. A result is a command.Result, a *Pending whose value is still to be read, or a
+// revised.Result. A value that can't be decoded changes nothing. After an error the store is of no more use.
 func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error) {
 	if i != s.applied+1 {
 		panic(fmt.Sprintf("kvstore: instance %d applied after %d", i, s.applied))
@@ -22,6 +22,9 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 	mutable.base = s.base.acquire()
 	mutable.writtenEntries, mutable.writtenBytes = 0, 0
 	results, updates := s.execute(i, v, wanted)
+	if s.revised != nil {
+		s.endRevisedInstance(v)
+	}
 	mutable.base.release()
 	mutable.base = nil
 	if s.applyErr = s.failure(i); s.applyErr != nil {
@@ -169,6 +172,10 @@ func (s *Store) freeze(point bool) {
 	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, policy: s.Policy(), writtenEntries: s.counters.memtableEntries, writtenBytes: s.counters.memtableBytes,
 		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes, setting: s.Setting()}}
 	s.txn.mutable.reset()
+	if s.revised != nil {
+		imm.revised = &immutableMemtable{memtable: s.revised.mutable.memtable}
+		s.revised.mutable.reset()
+	}
 	s.counters.memtableEntries, s.counters.memtableBytes, s.counters.entriesAtSpaceCheck = 0, 0, 0
 	for {
 		b := s.base.p.Load()
@@ -191,7 +198,7 @@ func (s *Store) freezeIfSpaceLow() {
 	}
 	c.entriesAtSpaceCheck = c.memtableEntries
 	free, err := s.opts.Disk.Free()
-	s.spaceLow = err == nil && 2*uint64(checkpointSpace(b.root.FileBytes(), &s.txn.mutable.memtable, c.memtableBytes, s.Policy())) > free
+	s.spaceLow = err == nil && 2*uint64(s.mutableSpace(b.root.FileBytes())) > free
 	if s.spaceLow && b.immutable == nil {
 		s.freeze(false)
 	}
@@ -218,6 +225,9 @@ func (s *Store) Setting() []byte {
 // View implements core.StateMachine; it is a *View.
 func (s *Store) View() core.View {
 	v := &View{memtable: s.txn.mutable.publish(), base: s.base.acquire(), applied: s.applied, chain: s.chain.value, policy: s.Policy(), failedReads: &s.failedReads}
+	if s.revised != nil {
+		v.revised = s.revised.mutable.publish()
+	}
 	v.refs.Store(1)
 	return v
 }

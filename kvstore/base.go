@@ -25,6 +25,8 @@ type immutableMemtable struct {
 	applied core.Instance
 	meta    meta
 	policy  *access.Policy
+	// revised is that of the second map, with none of the state and the figures; nil while the feature is off.
+	revised *immutableMemtable
 
 	writtenEntries, writtenBytes uint64 // entries and bytes written to it
 

@@ -143,10 +143,18 @@ func (s *Store) beginCheckpoint(log bool) {
 		m := imm.meta
 		m.incarnation, m.contentDigests = o.incarnation, o.contentDigests
 		state := tree.Meta{Applied: imm.applied, State: m.encode(), Extra: imm.policy.Encode()}
-		o.running = &checkpoint{tree: o.file.tree.Begin(state, changes{&imm.memtable}), immutable: imm}
+		o.running = &checkpoint{tree: imm.beginCheckpoint(o.file.tree, state), immutable: imm}
 	case o.file.tree.Stats().Upkeep:
 		o.running = &checkpoint{tree: o.file.tree.BeginUpkeep()}
 	}
+}
+
+// beginCheckpoint starts the checkpoint of both maps.
+func (m *immutableMemtable) beginCheckpoint(t *tree.Tree, state tree.Meta) *tree.Checkpoint {
+	if state.TwoTrees = m.revised != nil; state.TwoTrees {
+		return t.BeginBoth(state, changes{&m.memtable}, changes{&m.revised.memtable})
+	}
+	return t.Begin(state, changes{&m.memtable})
 }
 
 // FinishSlice implements core.StateMachine. After disk.ErrFull the immutable memtable is
@@ -192,14 +200,20 @@ func (s *Store) publishCheckpoint(c *checkpoint) {
 		if c.immutable != nil {
 			next.immutable = nil
 		}
-		lo, hi := b.keyCountBounds()
-		if from, to := next.keyCountBounds(); from < lo || to > hi {
-			panic(fmt.Sprintf("kvstore: checkpoint of instance %d has %d to %d keys, not %d to %d", root.Meta().Applied, from, to, lo, hi))
-		}
+		assertSameKeyCount(b, next)
+		assertSameKeyCount(b.second(), next.second())
 		if s.base.p.CompareAndSwap(b, next) {
 			b.root.Release()
 			return
 		}
+	}
+}
+
+// assertSameKeyCount stops the node before it serves from a checkpoint that has lost or gained keys.
+func assertSameKeyCount(b, next *base) {
+	lo, hi := b.keyCountBounds()
+	if from, to := next.keyCountBounds(); from < lo || to > hi {
+		panic(fmt.Sprintf("kvstore: checkpoint of instance %d has %d to %d keys, not %d to %d", next.root.Meta().Applied, from, to, lo, hi))
 	}
 }
 

@@ -15,18 +15,33 @@ import (
 type Digest = tree.Digest
 
 // contentSum is the content digest as nodes exchange it: a hash of the number of keys, of d, and
-// of the encoded policy, which is empty in a cluster without users.
-func contentSum(keys uint64, d Digest, policy []byte) [16]byte {
-	b := binary.LittleEndian.AppendUint64(make([]byte, 0, 24), keys)
-	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, d.Hi), d.Lo)
-	sum := sha256.Sum256(append(b, policy...))
+// of the rest: the totals of the second tree, if there is one, and the encoded policy, if there are users.
+func contentSum(keys uint64, d Digest, rest []byte) [16]byte {
+	sum := sha256.Sum256(append(appendTotals(nil, tree.Totals{Keys: keys, Sum: d}), rest...))
 	return [16]byte(sum[:16])
+}
+
+// totalsBytes is the length of what appendTotals appends.
+const totalsBytes = 3 * 8
+
+func appendTotals(b []byte, t tree.Totals) []byte {
+	le := binary.LittleEndian
+	return le.AppendUint64(le.AppendUint64(le.AppendUint64(b, t.Keys), t.Sum.Hi), t.Sum.Lo)
+}
+
+func readTotals(b []byte) tree.Totals {
+	le := binary.LittleEndian
+	return tree.Totals{Keys: le.Uint64(b), Sum: Digest{Hi: le.Uint64(b[8:]), Lo: le.Uint64(b[16:])}}
 }
 
 // contentDigest returns the content digest of a checkpoint.
 func contentDigest(root *tree.Root) core.Digest {
 	m := root.Meta()
-	return core.Digest{Instance: m.Applied, Kind: core.DigestContent, Sum: contentSum(root.Keys(), root.Sum(), m.Extra)}
+	rest := m.Extra
+	if m.TwoTrees {
+		rest = append(appendTotals(nil, root.Second().Totals()), m.Extra...)
+	}
+	return core.Digest{Instance: m.Applied, Kind: core.DigestContent, Sum: contentSum(root.Keys(), root.Sum(), rest)}
 }
 
 // maxScratch is the largest buffer that is kept between uses, in bytes.
@@ -59,6 +74,7 @@ func (c Chain) digest(i core.Instance) core.Digest {
 // From version 2 of the cluster on only the length of a result's value is hashed, not its
 // bytes: a short update may give a large one. The digests of the content cover those.
 // The message of a denial, or of a change of users that failed, counts as empty.
+// Of a revised update the chain has summaryOf, without the text of a refusal.
 type chainHasher struct {
 	value Chain
 	hash  hash.Hash

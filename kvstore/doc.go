@@ -69,6 +69,14 @@
 // is applied, a query against the policy of its view. Checkpoints and snapshots hold the policy,
 // backups don't.
 //
+// # The revised key space
+//
+// Once the feature "revisions" is enabled there is a second map, made like the first, whose tree is the
+// file's second. Package revised keeps all that etcd's clients see in it. Freezes, checkpoints, snapshots
+// and content digests cover both maps. A command.Revised is executed on it, [View.Revised] reads it, and
+// package keeper ends its leases and compacts it. While the feature is off, no byte differs from those of a
+// build without it.
+//
 // # Digests
 //
 // The apply chain hashes (previous chain, instance, updates, results) per
@@ -87,6 +95,7 @@
 //     over the tree), rangesums.go.
 //   - A read: view.go, query.go, cursor.go (the merging iterator), emptyranges.go.
 //   - Both: users.go (what the caller may do).
+//   - The revised key space: revisions.go (the gate, updates, roles), revisedmap.go (the second map).
 //   - Durability: checkpoint.go, meta.go, digest.go.
 //   - Snapshots: export.go, import.go.
 //   - Figures and the need for disk space: stats.go.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"strings"
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -22,7 +23,9 @@ import (
 //	|   u8    |   u64    | u64  |  u64   |  u64   | len u16 | bytes | bytes  |  u32   |
 //	+---------+----------+------+--------+--------+---------+-------+--------+--------+
 //
-// The version is 1 if the policy is empty, else 2.
+// The version is 1 if the policy is empty, else 2. With the revised key space it is 3: keys and sum of
+// the second tree stand before the policy, and each key in a chunk has one byte in front, which says
+// its tree. So the snapshot is still one ascending list, and a key still says where to resume.
 //
 // Chunk; its CRC covers what comes after it:
 //
@@ -35,8 +38,17 @@ type manifest struct {
 	keys    uint64
 	sum     Digest
 	meta    meta
-	policy  []byte // access.Policy, encoded
+	policy  []byte       // access.Policy, encoded
+	second  *tree.Totals // nil: there is one tree
 }
+
+// What keys begin with in a snapshot of two trees.
+const (
+	firstTreeTag  = "\x00"
+	secondTreeTag = "\x01"
+)
+
+const twoTreesManifest = 3 // its version
 
 var (
 	errManifest = errors.New("kvstore: malformed manifest of a snapshot")
@@ -52,19 +64,26 @@ const (
 )
 
 func (m *manifest) version() byte {
-	if len(m.policy) == 0 {
+	switch {
+	case m.second != nil:
+		return twoTreesManifest
+	case len(m.policy) > 0:
+		return 2
+	default:
 		return 1
 	}
-	return 2
 }
 
 func (m *manifest) encode() []byte {
 	le := binary.LittleEndian
 	state := m.meta.encode()
 	b := append(make([]byte, 0, manifestHeader+len(state)+len(m.policy)+4), m.version())
-	b = le.AppendUint64(le.AppendUint64(b, uint64(m.applied)), m.keys)
-	b = le.AppendUint64(le.AppendUint64(b, m.sum.Hi), m.sum.Lo)
-	b = append(append(le.AppendUint16(b, uint16(len(state))), state...), m.policy...)
+	b = appendTotals(le.AppendUint64(b, uint64(m.applied)), tree.Totals{Keys: m.keys, Sum: m.sum})
+	b = append(le.AppendUint16(b, uint16(len(state))), state...)
+	if m.second != nil {
+		b = appendTotals(b, *m.second)
+	}
+	b = append(b, m.policy...)
 	return le.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
@@ -81,9 +100,12 @@ func decodeManifest(b []byte) (manifest, error) {
 	if metaEnd > len(body) {
 		return manifest{}, fmt.Errorf("%w: meta state cut short", errManifest)
 	}
-	m := manifest{applied: core.Instance(le.Uint64(body[1:])), keys: le.Uint64(body[9:]),
-		sum: Digest{Hi: le.Uint64(body[17:]), Lo: le.Uint64(body[25:])}, policy: append([]byte(nil), body[metaEnd:]...)}
-	if b[0] != m.version() {
+	first, rest := readTotals(body[9:]), body[metaEnd:]
+	m := manifest{applied: core.Instance(le.Uint64(body[1:])), keys: first.Keys, sum: first.Sum}
+	if b[0] == twoTreesManifest && len(rest) >= totalsBytes {
+		m.second, rest = new(readTotals(rest)), rest[totalsBytes:]
+	}
+	if m.policy = append([]byte(nil), rest...); b[0] != m.version() {
 		return manifest{}, fmt.Errorf("%w: version %d with a policy of %d bytes", errManifest, b[0], len(m.policy))
 	}
 	_, err := access.Decode(m.policy)
@@ -117,7 +139,11 @@ func (s *Store) Export() core.Export {
 	}
 	m.incarnation = core.Incarnation{}
 	o.file.views.Add(1)
-	return &export{root: root, file: o.file, failedReads: &s.failedReads, manifest: manifest{applied: root.Meta().Applied, keys: root.Keys(), sum: root.Sum(), meta: m, policy: root.Meta().Extra}}
+	e := &export{root: root, file: o.file, failedReads: &s.failedReads, manifest: manifest{applied: root.Meta().Applied, keys: root.Keys(), sum: root.Sum(), meta: m, policy: root.Meta().Extra}}
+	if root.Meta().TwoTrees {
+		e.manifest.second = new(root.Second().Totals())
+	}
+	return e
 }
 
 // Instance implements core.Export.
@@ -134,34 +160,53 @@ func (e *export) Close() {
 
 // Read implements core.Export.
 func (e *export) Read(after []byte, begin bool, limit int) (chunk, last []byte, done bool, err error) {
-	c := e.root.Cursor()
-	from := string(after)
-	at := c.SeekGE(from)
-	if at && !begin && string(c.Key()) == from {
-		at = c.Next()
+	w := chunkWriter{chunk: make([]byte, chunkHeader, chunkHeader+min(limit, 1<<20)), last: after, limit: limit, from: string(after)}
+	if !begin {
+		w.from += "\x00" // the first key above it
 	}
-	chunk, last = make([]byte, chunkHeader, chunkHeader+min(limit, 1<<20)), after
-	count := uint32(0)
-	for at {
+	if e.manifest.second == nil {
+		done, err = w.fill(e.root, "")
+	} else if done, err = w.fill(e.root, firstTreeTag); done && err == nil {
+		done, err = w.fill(e.root.Second(), secondTreeTag)
+	}
+	if err != nil {
+		e.failedReads.Add(1)
+		return nil, nil, false, err
+	}
+	finishChunk(w.chunk, w.count)
+	return w.chunk, w.last, done, nil
+}
+
+// chunkWriter fills one chunk.
+type chunkWriter struct {
+	from        string // the lowest key that it may hold
+	limit       int
+	chunk, last []byte
+	count       uint32
+}
+
+// fill adds the entries of a tree, each key behind the tag, and reports whether it has come to their end.
+func (w *chunkWriter) fill(root *tree.Root, tag string) (done bool, err error) {
+	from, inside := strings.CutPrefix(max(w.from, tag), tag)
+	if !inside {
+		return true, nil // earlier chunks had all of this tree
+	}
+	c := root.Cursor()
+	at := c.SeekGE(from)
+	for ; at; at = c.Next() {
 		key := c.Key()
-		if size := entryHeader + len(key) + c.ValueLen(); count > 0 && len(chunk)+size > limit {
+		if size := entryHeader + len(tag) + len(key) + c.ValueLen(); w.count > 0 && len(w.chunk)+size > w.limit {
 			break
 		}
 		value := c.Value()
 		if c.Err() != nil {
 			break
 		}
-		chunk = appendEntry(chunk, key, value)
-		last = append(make([]byte, 0, len(key)), key...)
-		count++
-		at = c.Next()
+		w.last = append(append(make([]byte, 0, len(tag)+len(key)), tag...), key...)
+		w.chunk = appendEntry(w.chunk, w.last, value)
+		w.count++
 	}
-	if err := c.Err(); err != nil {
-		e.failedReads.Add(1)
-		return nil, nil, false, err
-	}
-	finishChunk(chunk, count)
-	return chunk, last, !at, nil
+	return !at, c.Err()
 }
 
 func appendEntry(chunk, key, value []byte) []byte {

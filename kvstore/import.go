@@ -2,6 +2,8 @@ package kvstore
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
@@ -49,16 +51,42 @@ func (i *snapshotImport) Add(chunk []byte) error {
 	if err := checkChunk(chunk, i.lastKey, i.begun); err != nil {
 		return err
 	}
-	return eachEntry(chunk, func(key string, value []byte) error {
-		i.lastKey, i.begun = key, true
+	if i.manifest.second != nil {
+		if err := eachEntry(chunk, checkTag); err != nil {
+			return err
+		}
+	}
+	return eachEntry(chunk, i.addEntry)
+}
+
+func checkTag(key string, _ []byte) error {
+	if !strings.HasPrefix(key, firstTreeTag) && !strings.HasPrefix(key, secondTreeTag) {
+		return fmt.Errorf("%w: key %.40q belongs to neither tree", errChunk, key)
+	}
+	return nil
+}
+
+func (i *snapshotImport) addEntry(key string, value []byte) error {
+	i.lastKey, i.begun = key, true
+	if i.manifest.second == nil {
 		return i.builder.Add(key, value)
-	})
+	}
+	if strings.HasPrefix(key, secondTreeTag) {
+		if err := i.builder.TurnToSecond(); err != nil {
+			return err
+		}
+	}
+	return i.builder.Add(key[len(secondTreeTag):], value)
 }
 
 // Finish implements core.Import.
 func (i *snapshotImport) Finish() error {
 	m := tree.Meta{Applied: i.manifest.applied, Installed: true, State: i.manifest.meta.encode(), Extra: i.manifest.policy}
-	if err := i.builder.Finish(m, i.manifest.keys, i.manifest.sum); err != nil {
+	var second tree.Totals
+	if m.TwoTrees = i.manifest.second != nil; m.TwoTrees {
+		second = *i.manifest.second
+	}
+	if err := i.builder.FinishBoth(m, tree.Totals{Keys: i.manifest.keys, Sum: i.manifest.sum}, second); err != nil {
 		return err
 	}
 	i.finished = true

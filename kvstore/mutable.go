@@ -17,7 +17,7 @@ type mutableMemtable struct {
 	knownEmpty emptyRanges // ranges without a visible key, here or in the base
 	err        error       // the first failed read of the base; the state is invalid after it
 
-	changes *history.Recorder // is told of each write that has an effect
+	changes *history.Recorder // is told of each write that has an effect; nil in the second map
 
 	writtenEntries, writtenBytes int // written by the instance that is being applied
 }
@@ -41,6 +41,12 @@ func (m *mutableMemtable) fail(err error) {
 func (m *mutableMemtable) countWrite(bytes int) {
 	m.writtenEntries++
 	m.writtenBytes += bytes
+}
+
+func (m *mutableMemtable) tellWatchers(kind watch.Kind, key string, value []byte) {
+	if m.changes != nil {
+		m.changes.Note(kind, key, value)
+	}
 }
 
 // find returns the value of a key.
@@ -92,7 +98,7 @@ func (m *mutableMemtable) hasBelow(key string) bool {
 func (m *mutableMemtable) set(key string, value []byte) {
 	m.published = nil
 	m.countWrite(len(key) + len(value))
-	m.changes.Note(watch.Set, key, value)
+	m.tellWatchers(watch.Set, key, value)
 	m.knownEmpty.splitAt(key)
 	if tree.NeedsBlob(key, value) {
 		m.blobs++
@@ -132,7 +138,7 @@ func (m *mutableMemtable) remove(key string) (visible bool) {
 	}
 	m.published = nil
 	m.countWrite(len(key))
-	m.changes.Note(watch.Delete, key, nil)
+	m.tellWatchers(watch.Delete, key, nil)
 	if below {
 		m.put(m.arena.keys.copyString(key), tombstone)
 	} else {
@@ -157,7 +163,7 @@ func (m *mutableMemtable) clearPrefix(prefix string) int {
 		m.fail(err)
 	}
 	if count > 0 {
-		m.changes.Note(watch.DeletePrefix, prefix, nil)
+		m.tellWatchers(watch.DeletePrefix, prefix, nil)
 	}
 	return count
 }

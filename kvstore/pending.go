@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -26,6 +27,8 @@ var okResult any = command.Result{}
 // result is what Apply returns for an update.
 func (s *Store) result(o *outcome) any {
 	switch {
+	case o.revised != nil:
+		return s.revisedResult(o.revised)
 	case !o.some && o.Code == command.CodeOK && o.Count == 0 && o.Message == "":
 		return okResult
 	case !o.some:
@@ -72,11 +75,15 @@ func (p *Pending) Release() {
 	}
 }
 
-// ResultOf turns a result of Apply into a command.Result. It reads and releases a *Pending.
+// ResultOf turns a result of Apply into a command.Result. It reads and releases a *Pending. Of a
+// revised.Result it gives what the apply chain has, with the revision as Count.
 func ResultOf(result any) command.Result {
 	if p, isPending := result.(*Pending); isPending {
 		defer p.Release()
 		return p.Read()
+	}
+	if r, isRevised := result.(revised.Result); isRevised {
+		return summaryOf(&r)
 	}
 	return result.(command.Result)
 }

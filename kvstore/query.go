@@ -68,6 +68,8 @@ func (v *View) query(caller string, q command.Query, reserve func(int) bool) (co
 		users := command.EncodeUsers(v.policy.Users(caller))
 		reserve(len(users))
 		return command.Answer{Value: users}, nil
+	case command.ListFeatures:
+		return command.Answer{Keys: v.features()}, nil
 	default:
 		panic(fmt.Sprintf("kvstore: unknown query %T", q))
 	}

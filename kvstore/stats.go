@@ -21,8 +21,8 @@ type Stats struct {
 	Checkpoints    int           // finished by this process
 	PagesWritten   int           // pages that this process's checkpoints wrote
 	Checkpoint     core.Instance // instance of the newest checkpoint
-	Keys           uint64        // number of keys in that checkpoint
-	Content        Digest        // content digest of that checkpoint
+	Keys           uint64        // number of plain keys in that checkpoint
+	Content        Digest        // content digest of these
 	ContentDigests []core.Digest // content digests of the last freeze points, ascending
 }
 
@@ -34,10 +34,11 @@ func (s *Stats) Bytes() uint64 {
 // Stats returns the figures. Owner only, not during Apply.
 func (s *Store) Stats() Stats {
 	b, c, o := s.base.p.Load(), &s.counters, &s.owner
-	st := Stats{MutableEntries: s.txn.mutable.entries.Len(), MutableBytes: c.memtableBytes, SinceFreezePoint: c.entries,
+	st := Stats{MutableEntries: s.txn.mutable.entries.Len() + entriesIn(s.revisedMemtable()), MutableBytes: c.memtableBytes, SinceFreezePoint: c.entries,
 		FailedReads: s.failedReads.Load(), Checkpoints: o.checkpointsDone, PagesWritten: o.pagesWritten, ContentDigests: o.contentDigests}
 	if b.immutable != nil {
 		st.ImmutableEntries, st.ImmutableBytes = b.immutable.entries.Len(), b.immutable.writtenBytes
+		st.ImmutableEntries += entriesIn(b.immutable.revisedMemtable())
 	}
 	if o.file != nil {
 		st.Tree = o.file.tree.Stats()
@@ -47,6 +48,13 @@ func (s *Store) Stats() Stats {
 		st.Cache = s.opts.Cache.Stats()
 	}
 	return st
+}
+
+func entriesIn(m *memtable) int {
+	if m == nil {
+		return 0
+	}
+	return m.entries.Len()
 }
 
 // Progress says what the running checkpoint does, and how many of how many entries
@@ -79,9 +87,9 @@ func (s *Store) Need() int64 {
 		return 0
 	}
 	have := s.owner.file.tree.Stats().FileBytes
-	need := checkpointSpace(have, &s.txn.mutable.memtable, s.counters.memtableBytes, s.Policy())
+	need := s.mutableSpace(have)
 	if imm := s.base.p.Load().immutable; imm != nil {
-		need += checkpointSpace(have, &imm.memtable, imm.writtenBytes, imm.policy)
+		need += checkpointSpace(have, imm.writtenBytes, imm.policy, &imm.memtable, imm.revisedMemtable())
 	}
 	return need
 }
@@ -94,9 +102,20 @@ func (s *Store) Free() (uint64, error) {
 	return s.opts.Disk.Free()
 }
 
-// checkpointSpace bounds what the checkpoint of a memtable and a policy adds to a file of have bytes.
-func checkpointSpace(have int64, m *memtable, size uint64, policy *access.Policy) int64 {
-	entries, apart := int64(m.maxTouchedPages()), int64(min(m.blobs, m.entries.Len()))
+// mutableSpace is checkpointSpace for the mutable memtables.
+func (s *Store) mutableSpace(have int64) int64 {
+	return checkpointSpace(have, s.counters.memtableBytes, s.Policy(), &s.txn.mutable.memtable, s.revisedMemtable())
+}
+
+// checkpointSpace bounds what the checkpoint of a policy and of memtables, to which size bytes were written,
+// adds to a file of have bytes. A memtable may be nil.
+func checkpointSpace(have int64, size uint64, policy *access.Policy, memtables ...*memtable) int64 {
+	var entries, apart int64
+	for _, m := range memtables {
+		if m != nil {
+			entries, apart = entries+int64(m.maxTouchedPages()), apart+int64(min(m.blobs, m.entries.Len()))
+		}
+	}
 	rewritten := min(entries*pageBytes, have)
 	added := 2*int64(size) + entries*entryHeader + apart*pageBytes // of which the last page may be all but empty
 	sum := rewritten + added + int64(policy.Size())

@@ -12,6 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/access"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/history"
+	"github.com/openvstorage/arakoon-go/kvstore/keeper"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -45,6 +46,8 @@ type Options struct {
 	SlicePages int
 	// HistoryBytes bounds the changes that are kept for watchers; 0: DefaultHistoryBytes.
 	HistoryBytes int
+	// Revisions says how much history of the revised key space this node keeps as master.
+	Revisions keeper.Retention
 
 	Limits    command.Limits // zero: command.DefaultLimits
 	Functions command.Functions
@@ -79,12 +82,14 @@ type Store struct {
 	opts          Options
 	base          atomicBase // what the apply job and the owner share
 	changes       *history.Recorder
+	keeper        *keeper.Keeper
 	functionNames []string
 
 	// These fields belong to the apply job.
 	applied      core.Instance
 	chain        chainHasher
 	txn          txn
+	revised      *revisedSpace // nil while the feature is off
 	counters     counters
 	setting      atomic.Pointer[[]byte]
 	policy       atomic.Pointer[access.Policy]
@@ -126,7 +131,7 @@ func New(opts Options) *Store {
 }
 
 func newStore(opts Options) *Store {
-	s := &Store{opts: opts, chain: newChainHasher(), changes: history.NewRecorder(opts.HistoryBytes)}
+	s := &Store{opts: opts, chain: newChainHasher(), changes: history.NewRecorder(opts.HistoryBytes), keeper: keeper.New(opts.Revisions)}
 	s.txn.calls.functions, s.functionNames = opts.Functions, opts.Functions.Names()
 	s.txn.mutable = newMutableMemtable(s.changes)
 	s.base.p.Store(&base{})
@@ -189,7 +194,7 @@ func (s *Store) load(t *tree.Tree) error {
 		s.chainDigests = append(s.chainDigests, s.chain.value.digest(s.applied))
 	}
 	s.base.p.Store(&base{root: root, file: o.file})
-	return nil
+	return s.loadRevised(s.base.p.Load())
 }
 
 // create makes the file of an empty state.
@@ -246,7 +251,7 @@ func (s *Store) Reset(label string) error {
 		s.setting.Store(nil)
 		s.policy.Store(nil)
 		s.changes.Restart(0)
-		return nil
+		return s.loadRevised(&base{})
 	}
 	if free, err := s.opts.Disk.Free(); err == nil && free < emptyBytes {
 		return fmt.Errorf("%w: no room for a new store beside %s", disk.ErrFull, s.opts.Path)

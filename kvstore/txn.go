@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -29,8 +30,9 @@ type txn struct {
 // it may be large and is read only on demand.
 type outcome struct {
 	command.Result
-	value tree.Value
-	some  bool // there is a value
+	value   tree.Value
+	some    bool            // there is a value
+	revised *revised.Result // the whole result of a revised update; Result sums it up
 	// textUnchained keeps Message out of the apply chain, so that builds may word it differently.
 	textUnchained bool
 }

@@ -20,10 +20,14 @@ func (v *View) Policy() *access.Policy { return v.policy }
 // the order of the log, so no update gets past the revocation of its role.
 func (s *Store) executeAs(caller string, u command.Update) outcome {
 	policy := s.Policy()
-	if change, ok := u.(command.UserChange); ok {
-		next, err := policy.Apply(caller, change)
+	switch u := u.(type) {
+	case command.UserChange:
+		next, err := policy.Apply(caller, u)
 		s.policy.Store(next)
 		return policyOutcome(err)
+	case command.FeatureUpdate:
+		return s.executeFeatureUpdate(caller, u)
+	default:
 	}
 	if err := policy.CheckUpdate(caller, u); err != nil {
 		return policyOutcome(err)

@@ -19,6 +19,7 @@ import (
 // A read that meets a damaged page gives an error, never a partial answer.
 type View struct {
 	memtable    *memtable
+	revised     *memtable // of the second map; nil while the feature is off
 	base        *base
 	applied     core.Instance
 	chain       Chain
@@ -84,13 +85,18 @@ func (v *View) Get(key string) (value []byte, found bool, err error) {
 
 // find returns the value of key, without reading a large one.
 func (v *View) find(key string) (stored tree.Value, found bool, err error) {
-	if e, ok := v.memtable.entries.Get(key); ok {
-		return tree.ValueOf(v.memtable.values.of(e)), !e.deleted(), nil
+	return v.memtable.findOver(v.base, key)
+}
+
+// findOver is find in a memtable and what lies below it.
+func (m *memtable) findOver(b *base, key string) (stored tree.Value, found bool, err error) {
+	if e, ok := m.entries.Get(key); ok {
+		return tree.ValueOf(m.values.of(e)), !e.deleted(), nil
 	}
-	if v.memtable.covers(key) {
+	if m.covers(key) {
 		return tree.Value{}, false, nil
 	}
-	return v.base.find(key)
+	return b.find(key)
 }
 
 // Exists reports whether key has a value.
@@ -149,7 +155,7 @@ func (v *View) Descend(high, low command.Bound, limit int, fn func(key string, v
 	return v.countFailure(cmp.Or(err, failed))
 }
 
-// Scan reads all entries and returns their number and content digest. For the newest checkpoint
+// Scan reads all plain entries and returns their number and content digest. For the newest checkpoint
 // Stats has both without a scan.
 func (v *View) Scan() (keys uint64, content Digest, err error) {
 	var scratch []byte

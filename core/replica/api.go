@@ -38,7 +38,7 @@ var (
 	ErrNoView = errors.New("this node has no state that may be read")
 )
 
-// Answer ends a request: of Submit (Result or Err), of Read and ReadLocal (View or
+// Answer ends a request: of Submit and Consult (Result or Err), of Read and ReadLocal (View or
 // Err), or of administration (Err). The receiver releases the View.
 type Answer struct {
 	Tag    any // as given with the request

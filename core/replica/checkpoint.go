@@ -60,6 +60,7 @@ func (c *checkpointer) endRest(now core.Time) {
 func (r *Replica) noteApplied(now core.Time) {
 	c := &r.checkpointer
 	r.memoryFull = r.sm.Full()
+	r.duties.observeApplied(now)
 	r.evaluateSpace(now)
 	if f := r.sm.Immutable(); f != 0 && f != c.immutable {
 		c.immutable, c.position, c.mayHaveWork = f, r.appended, true

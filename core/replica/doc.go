@@ -61,6 +61,7 @@
 //	readview.go    reads on other goroutines, under the lease
 //	read.go        reads that must wait, and the publishing of views
 //	freshness.go   whether the published state follows the cluster's, for watchers
+//	duties.go      what a master does for the state machine by its clock, such as ending leases
 //	open.go        Config, recovery and Close
 //	checkpoint.go  freeze points and checkpoints
 //	upkeep.go      compression and removal of old log

@@ -336,3 +336,13 @@ func (j *journal) Reset(label string) error {
 }
 
 func (j *journal) Close() error { return nil }
+
+func (*journal) Duties() core.Duties { return noDuties{} }
+
+type noDuties struct{}
+
+func (noDuties) Observe(core.Time)                 {}
+func (noDuties) Lead(core.Time, core.Ballot)       {}
+func (noDuties) Due() core.Time                    { return core.Never }
+func (noDuties) Updates(core.Time) [][]byte        { return nil }
+func (noDuties) Answer(core.Time, any) (any, bool) { return nil, true }

@@ -146,7 +146,7 @@ func (r *Replica) checkCalls(functions []string) error {
 // propose batches the queued updates into values and proposes them while the master's pipeline
 // has free slots. It never waits for a batch to fill.
 func (r *Replica) propose(now core.Time) {
-	for len(r.queue.requests) > 0 && r.node.FreeSlots() > 0 && !r.memoryFull && !r.congested() {
+	for len(r.queue.requests) > 0 && r.mayPropose() {
 		k, bytes := r.queue.batch(r.log.StepBytes(core.MaxBatchBytes))
 		if !r.node.Fits(core.BatchBytes(k, bytes)) {
 			return
@@ -159,6 +159,9 @@ func (r *Replica) propose(now core.Time) {
 		r.step(now, core.Propose{RequestID: prop.RequestID, Value: value})
 	}
 }
+
+// mayPropose reports whether pipeline, memory and log can take another batch.
+func (r *Replica) mayPropose() bool { return r.node.FreeSlots() > 0 && !r.memoryFull && !r.congested() }
 
 // failLateQueue refuses all queued updates once the oldest has waited for a lease period, so
 // that their clients can retry. The younger ones are refused too, since none may overtake it.

@@ -14,7 +14,7 @@ import (
 //
 // The host's loop, the same in production and in the simulator:
 //
-//	for each input taken: r.Deliver | r.Submit | r.Read | r.ReadLocal | r.Finish | r.HandOver …
+//	for each input taken: r.Deliver | r.Submit | r.Read | r.ReadLocal | r.Consult | r.Finish | r.HandOver …
 //	then                  out := r.Flush(now); carry out in order
 //
 // Each now is a clock sample that was taken after the inputs that it serves.
@@ -41,6 +41,7 @@ type Replica struct {
 	space        spaceMonitor
 	installer    installer
 	orders       adminOrders
+	duties       duties
 
 	chunkRequests []core.Envelope // peers' requests for chunks of snapshots
 	exports       []*openExport
@@ -106,11 +107,12 @@ func (r *Replica) Flush(now core.Time) *Output {
 	if now >= r.nodeWake {
 		r.step(now, core.Tick{})
 	}
-	r.propose(now)
+	r.proposeInTurn(now)
 	r.failLateQueue(now)
 	r.failLateProposals(now)
 	r.proposeFreeze(now)
 	r.tick(now)
+	r.tickDuties(now)
 	r.failUnlessAccepting() // after all steps that may end mastership
 	r.ensureView()
 	r.publishFreshness()
@@ -148,7 +150,7 @@ func (r *Replica) nextWake() core.Time {
 		r.stopDue(), r.chunkTimeoutDue(), r.leaderlessDue(), r.spaceCheckDue())
 	syncAt, blocked := r.syncDue()
 	failed := r.stopping.failure != nil
-	switch {
+	switch wake = min(wake, r.dutiesDue(), r.questionsDue()); {
 	case r.quiescing(), failed && blocked: // a running job, or the successor's heartbeat, wakes the loop
 		return wake
 	case failed: // startJobs leaves the store alone

@@ -35,6 +35,15 @@ func (p *Policy) Require(user string, g command.Grant) error {
 	return c.denial(c.prefix(g.Role, g.Prefix))
 }
 
+// RequireRange is Require for the keys within bounds.
+func (p *Policy) RequireRange(user string, role command.Role, first, last command.Bound) error {
+	if p.Open() {
+		return nil
+	}
+	c := caller{user, p.find(user)}
+	return c.denial(c.between(role, first, last))
+}
+
 // caller is the client whose command is checked. Its methods return the role that it lacks and on
 // what, in words; "" if it lacks none.
 type caller struct {
@@ -89,8 +98,10 @@ func (c caller) update(u command.Update) (missing string) {
 		return c.sequence(u.Updates)
 	case command.UserFunction:
 		return c.prefix(command.RoleWrite, "")
-	case command.Nop:
+	case command.Nop, command.Revised: // the store looks into the latter
 		return ""
+	case command.EnableFeature:
+		return c.prefix(command.RoleAdmin, "")
 	case command.UpdateAs:
 		return c.update(u.Update)
 	case command.UserChange:
@@ -139,16 +150,16 @@ func (c caller) query(q command.Query) (missing string) {
 	case command.MultiGetOption:
 		return c.readKeys(q.Keys)
 	case command.Range:
-		return c.readRange(q.First, q.Last)
+		return c.between(command.RoleRead, q.First, q.Last)
 	case command.RangeEntries:
-		return c.readRange(q.First, q.Last)
+		return c.between(command.RoleRead, q.First, q.Last)
 	case command.RevRangeEntries:
-		return c.readRange(q.Low, q.High)
+		return c.between(command.RoleRead, q.Low, q.High)
 	case command.PrefixKeys:
 		return c.prefix(command.RoleRead, q.Prefix)
 	case command.KeyCount:
 		return c.prefix(command.RoleRead, "")
-	case command.ListUsers:
+	case command.ListUsers, command.ListFeatures:
 		return ""
 	case command.QueryAs:
 		return c.query(q.Query)
@@ -180,22 +191,22 @@ func (c caller) readKeys(keys []string) (missing string) {
 	return missing
 }
 
-// readRange allows a range in which no key can be, and one that ends before the first key behind
+// between allows a range in which no key can be, and one that ends before the first key behind
 // the prefix that covers its lowest key.
-func (c caller) readRange(first, last command.Bound) (missing string) {
+func (c caller) between(role command.Role, first, last command.Bound) (missing string) {
 	lowest := lowestKey(first)
 	if !last.AdmitsAsUpper(lowest) {
 		return ""
 	}
-	if prefix, found := c.user.covering(command.RoleRead, lowest); found {
+	if prefix, found := c.user.covering(role, lowest); found {
 		if _, end := command.PrefixBounds(prefix); !end.Some || !last.AdmitsAsUpper(end.Key) {
 			return ""
 		}
 	}
 	if !first.Some && !last.Some {
-		return command.Grant{Role: command.RoleRead}.String()
+		return command.Grant{Role: role}.String()
 	}
-	return fmt.Sprintf("read on the range from %s to %s", cmp.Or(boundKey(first), "the first key"), cmp.Or(boundKey(last), "the last key"))
+	return fmt.Sprintf("%v on the range from %s to %s", role, cmp.Or(boundKey(first), "the first key"), cmp.Or(boundKey(last), "the last key"))
 }
 
 // lowestKey returns the lowest key that a lower bound admits.

@@ -50,8 +50,12 @@ func NeedsVersion(u Update) byte {
 	if len(Calls(u)) > 0 {
 		return FunctionsVersion
 	}
-	switch u.(type) {
-	case UpdateAs, UserChange:
+	switch u := u.(type) {
+	case FeatureUpdate:
+		return FeaturesVersion
+	case UpdateAs:
+		return max(UsersVersion, NeedsVersion(u.Update))
+	case UserChange:
 		return UsersVersion
 	default:
 		return 0

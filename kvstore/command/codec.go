@@ -13,7 +13,8 @@ import (
 //	change   := kind u8, then
 //	 34 AddUser       name               37 RevokeRole    name, grant
 //	 35 RemoveUser    name               38 SetToken      name, hash
-//	 36 GrantRole     name, grant
+//	 36 GrantRole     name, grant        39 EnableFeature name
+//	 40 Revised       ballot, request
 //	update   := kind u8, then
 //	  1 Set           key, value         14 DeletePrefix  prefix
 //	  2 Delete        key                15 AssertExists  key
@@ -23,7 +24,7 @@ import (
 //	  6 Nop
 //	  7 UserFunction  name, argument?
 //	  8 Assert        key, value?
-//	key, value, prefix, name, hash := length u32, bytes
+//	key, value, prefix, name, hash, ballot, request := length u32, bytes
 //	grant := role u8, prefix
 //	x? := 0 u8 | 1 u8, length u32, bytes
 //
@@ -31,24 +32,26 @@ import (
 const encodingVersion = 1
 
 const (
-	kindSet          = 1
-	kindDelete       = 2
-	kindTestAndSet   = 3
-	kindSequence     = 5
-	kindNop          = 6
-	kindUserFunction = 7
-	kindAssert       = 8
-	kindDeletePrefix = 14
-	kindAssertExists = 15
-	kindReplace      = 16
-	kindAssertRange  = 17
-	kindConfirm      = 32
-	kindUpdateAs     = 33
-	kindAddUser      = 34
-	kindRemoveUser   = 35
-	kindGrantRole    = 36
-	kindRevokeRole   = 37
-	kindSetToken     = 38
+	kindSet           = 1
+	kindDelete        = 2
+	kindTestAndSet    = 3
+	kindSequence      = 5
+	kindNop           = 6
+	kindUserFunction  = 7
+	kindAssert        = 8
+	kindDeletePrefix  = 14
+	kindAssertExists  = 15
+	kindReplace       = 16
+	kindAssertRange   = 17
+	kindConfirm       = 32
+	kindUpdateAs      = 33
+	kindAddUser       = 34
+	kindRemoveUser    = 35
+	kindGrantRole     = 36
+	kindRevokeRole    = 37
+	kindSetToken      = 38
+	kindEnableFeature = 39
+	kindRevised       = 40
 )
 
 // loggedSteps is how many steps an update in a log may have. It exceeds MaxSteps so that logs
@@ -111,6 +114,8 @@ func appendUpdate(dst []byte, u Update) []byte {
 		return appendUpdate(appendString(append(dst, kindUpdateAs), u.User), u.Update)
 	case UserChange:
 		return appendUserChange(dst, u)
+	case FeatureUpdate:
+		return appendFeatureUpdate(dst, u)
 	default:
 		panic(fmt.Sprintf("command: unknown update %T", u))
 	}

@@ -84,6 +84,8 @@ func describe(u Update, depth int) string {
 		return describe(u.Update, depth) + " as " + QuoteShort(u.User)
 	case UserChange:
 		return describeUserChange(u)
+	case FeatureUpdate:
+		return describeFeatureUpdate(u)
 	default:
 		panic(fmt.Sprintf("command: unknown update %T", u))
 	}

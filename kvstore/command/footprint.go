@@ -2,7 +2,7 @@ package command
 
 import "slices"
 
-// Footprint says which keys a command may look at or change. It may name too
+// Footprint says which plain keys a command may look at or change. It may name too
 // many, never too few: the checker partitions histories by it.
 type Footprint struct {
 	Keys   []string // ascending, no repetitions
@@ -64,7 +64,7 @@ func (f *Footprint) addUpdate(u Update) {
 		f.Users = true
 	case UpdateAs:
 		f.addUpdate(u.Update)
-	case Nop:
+	case Nop, FeatureUpdate:
 	default:
 		panic("command: unknown update")
 	}
@@ -98,6 +98,7 @@ func QueryKeys(q Query) Footprint {
 		f.All = true
 	case ListUsers:
 		f.Users = true
+	case ListFeatures:
 	case QueryAs:
 		return QueryKeys(q.Query)
 	default:

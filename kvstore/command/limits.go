@@ -72,6 +72,8 @@ func Size(u Update) int {
 		return Size(u.Update)
 	case UserChange:
 		return tag - 1 + len(appendUserChange(nil, u))
+	case FeatureUpdate:
+		return tag + featureUpdateBytes(u)
 	default:
 		panic("command: unknown update")
 	}

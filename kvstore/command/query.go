@@ -2,7 +2,7 @@ package command
 
 // Query reads a state: one of Get, Exists, Assert, AssertExists, MultiGet,
 // MultiGetOption, Range, RangeEntries, RevRangeEntries, PrefixKeys, KeyCount,
-// ListUsers; or one of these in a QueryAs.
+// ListUsers, ListFeatures; or one of these in a QueryAs.
 type Query interface{ isQuery() }
 
 type (

@@ -2,7 +2,7 @@ package command
 
 // Update is something that may change the state: one of Set, Delete,
 // DeletePrefix, Confirm, TestAndSet, Replace, Assert, AssertExists, AssertRange,
-// Sequence, UserFunction, Nop; a UserChange; or one of these in an UpdateAs.
+// Sequence, UserFunction, Nop; a UserChange; a FeatureUpdate; or one of these in an UpdateAs.
 type Update interface{ isUpdate() }
 
 type (

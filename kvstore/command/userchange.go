@@ -108,6 +108,12 @@ func (d *decoder) grant() Grant { return Grant{Role: Role(d.u8()), Prefix: d.str
 // userChangeOrUpdate reads an update that is no step of a sequence.
 func (d *decoder) userChangeOrUpdate() Update {
 	switch {
+	case len(d.b) > 0 && d.b[0] < kindAddUser: // the usual case
+		return d.update(MaxDepth)
+	case d.skip(kindRevised):
+		return Revised{Ballot: d.string(), Request: d.bytes()}
+	case d.skip(kindEnableFeature):
+		return EnableFeature{Name: d.string()}
 	case d.skip(kindAddUser):
 		return AddUser{Name: d.string()}
 	case d.skip(kindRemoveUser):

@@ -15,7 +15,7 @@
 // # Reading order
 //
 //   - The vocabulary: request.go, result.go, limits.go, check.go, footprint.go, codec.go.
-//   - The map: space.go, layout.go.
+//   - The map: space.go, layout.go, written.go.
 //   - Reading: state.go, past.go (old states), range.go, query.go.
 //   - Writing: execute.go, txn.go, commit.go, lease.go, runs.go (history and compaction).
 //   - Watching: watcher.go, index.go.

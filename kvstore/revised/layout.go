@@ -6,7 +6,7 @@ import (
 )
 
 // The keys of the map, by their first byte. Numbers in keys have eight bytes, the highest first.
-// A run is named by its first revision.
+// A run is named by its first revision. Keys that begin with a zero are left to the store.
 const (
 	countersKey    = "\x01" // -> Counters
 	currentPrefix  = "\x02" // key -> its version

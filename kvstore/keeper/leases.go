@@ -1,0 +1,182 @@
+package keeper
+
+import (
+	"time"
+
+	"github.com/tidwall/btree"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
+)
+
+// tickPeriod is the least time between two Ticks. Each adds one to the state's clock.
+const tickPeriod = time.Second
+
+// driftDivisor gives the part of its length by which a lease lasts longer at the master, whose clock may
+// be faster than the client's.
+const driftDivisor = 50
+
+// Bounds of one batch. An Expire has at least one lease, however large.
+const (
+	maxLeasesPerBatch = 1000 // that it renews, and that it ends
+	maxExpiringKeys   = 1000
+	maxExpiringBytes  = 4 << 20
+)
+
+// lease is a lease with its end by this node's clock.
+type lease struct {
+	revised.Lease
+	deadline core.Time
+}
+
+func (l *lease) length() time.Duration { return time.Duration(l.TTL) * time.Second }
+
+func (l *lease) margin() time.Duration { return l.length() / driftDivisor }
+
+func (l *lease) remaining(now core.Time) time.Duration {
+	return max(0, max(l.deadline, now).Sub(now)-l.margin())
+}
+
+// leases are all leases of the state. Their deadlines count only from a restart on.
+type leases struct {
+	byID       btree.Map[int64, *lease]
+	byDeadline *btree.BTreeG[*lease]
+	toRenew    btree.Set[int64]          // kept alive, and the state doesn't say so yet
+	expiring   map[revised.LeaseRef]bool // named in an Expire of this ballot, which may yet be applied
+	unrenewed  int
+	tickAt     core.Time // counts while unrenewed > 0
+}
+
+func newLeases() leases {
+	sooner := func(a, b *lease) bool { return a.deadline < b.deadline || a.deadline == b.deadline && a.ID < b.ID }
+	return leases{byDeadline: btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true}), expiring: map[revised.LeaseRef]bool{}}
+}
+
+// forget drops all leases. What this node has proposed is still under way.
+func (ls *leases) forget() {
+	expiring := ls.expiring
+	*ls = newLeases()
+	ls.expiring = expiring
+}
+
+// observe takes in a lease as the state has it now.
+func (ls *leases) observe(now core.Time, state revised.Lease) {
+	l, known := ls.byID.Get(state.ID)
+	if known && l.Serial == state.Serial {
+		if state.Renewed && !l.Renewed {
+			ls.unrenewed--
+			ls.toRenew.Delete(l.ID)
+		}
+		l.Lease = state
+		return
+	}
+	if known {
+		ls.remove(l)
+	}
+	if state.Serial != 0 {
+		ls.insert(now, &lease{Lease: state})
+	}
+}
+
+func (ls *leases) insert(now core.Time, l *lease) {
+	ls.byID.Set(l.ID, l)
+	ls.setDeadline(now, l, l.length())
+	if l.Renewed {
+		return
+	}
+	if ls.unrenewed++; ls.unrenewed == 1 {
+		ls.tickAt = now.Add(tickPeriod)
+	}
+}
+
+func (ls *leases) remove(l *lease) {
+	ls.byID.Delete(l.ID)
+	ls.byDeadline.Delete(l)
+	ls.toRenew.Delete(l.ID)
+	delete(ls.expiring, l.Ref())
+	if !l.Renewed {
+		ls.unrenewed--
+	}
+}
+
+func (ls *leases) setDeadline(now core.Time, l *lease, left time.Duration) {
+	ls.byDeadline.Delete(l)
+	l.deadline = later(now, left+l.margin())
+	ls.byDeadline.Set(l)
+}
+
+// restart sets the deadlines of a master that has just got its read lease: no other answers keep-alives
+// any more. Of the Ticks since a lease's grant the first doesn't count, since it may have come at once.
+func (ls *leases) restart(now core.Time, clock int64) {
+	ls.tickAt = now.Add(tickPeriod)
+	ls.toRenew.Clear() // keep-alives that still wait come again
+	ls.byID.Scan(func(_ int64, l *lease) bool {
+		switch used := min(max(0, clock-l.GrantedAt-1), l.TTL); {
+		case ls.expiring[l.Ref()]:
+		case l.Renewed:
+			ls.setDeadline(now, l, l.length())
+		default:
+			ls.setDeadline(now, l, l.length()-time.Duration(used)*tickPeriod)
+		}
+		return true
+	})
+}
+
+// keepAlive extends a lease, and reports whether every later master will honour that.
+func (ls *leases) keepAlive(now core.Time, l *lease) bool {
+	if ls.expiring[l.Ref()] {
+		return false
+	}
+	ls.setDeadline(now, l, l.length())
+	if !l.Renewed {
+		ls.toRenew.Insert(l.ID)
+	}
+	return l.Renewed
+}
+
+// due is when requests has something to give.
+func (ls *leases) due() core.Time {
+	first, some := ls.byDeadline.Min()
+	switch {
+	case !some:
+		return core.Never
+	case ls.toRenew.Len() > 0:
+		return 0
+	case ls.unrenewed > 0:
+		return min(first.deadline, ls.tickAt)
+	default:
+		return first.deadline
+	}
+}
+
+// requests returns what the master must propose now. Renewals and ends stay due until they are applied, so
+// none is lost with a proposal.
+func (ls *leases) requests(now core.Time, clock int64) (requests []revised.Request) {
+	ls.toRenew.Scan(func(id int64) bool {
+		l, _ := ls.byID.Get(id)
+		requests = append(requests, revised.Renewed{Lease: l.Ref()})
+		return len(requests) < maxLeasesPerBatch
+	})
+	if refs := ls.expire(now); len(refs) > 0 {
+		requests = append(requests, revised.Expire{Leases: refs})
+	}
+	if ls.unrenewed > 0 && now >= ls.tickAt {
+		ls.tickAt = now.Add(tickPeriod)
+		requests = append(requests, revised.Tick{Clock: clock + 1})
+	}
+	return requests
+}
+
+// expire chooses the leases of the next Expire, the longest overdue first.
+func (ls *leases) expire(now core.Time) (refs []revised.LeaseRef) {
+	var keys, bytes int64
+	ls.byDeadline.Scan(func(l *lease) bool {
+		keys, bytes = keys+l.Keys, bytes+l.Bytes
+		if l.deadline > now || len(refs) > 0 && (keys > maxExpiringKeys || bytes > maxExpiringBytes) {
+			return false
+		}
+		refs, ls.expiring[l.Ref()] = append(refs, l.Ref()), true
+		return len(refs) < maxLeasesPerBatch
+	})
+	return refs
+}

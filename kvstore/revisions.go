@@ -1,0 +1,244 @@
+package kvstore
+
+import (
+	"cmp"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/keeper"
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
+)
+
+// ErrRevisionsOff is the failure of whatever needs the revised key space before that is enabled.
+var ErrRevisionsOff error = &command.Error{Code: command.CodeNotSupported,
+	Message: "the feature revisions is off: turn it on with arakoon feature enable revisions"}
+
+// Bounds of the revised updates of one instance, in bytes. A short one may write or return many megabytes.
+const (
+	// maxInstanceWrites: beyond it the remaining ones fail. It can change only with the cluster's version.
+	maxInstanceWrites = 256 << 20
+	// maxInstanceResults: beyond it their clients get no large results.
+	maxInstanceResults = 64 << 20
+)
+
+// ballotKey is the store's own entry in the second map, below those of package revised. It holds the
+// highest ballot whose barrier has been applied since the feature was enabled.
+const ballotKey = "\x00ballot"
+
+// Revised returns the revised key space, or nil while the feature is off. Each call gives a new Reader,
+// for one goroutine, which is valid while the view is retained. It checks no roles: see CheckRevised.
+func (v *View) Revised() revised.Reader {
+	if v.revised == nil {
+		return nil
+	}
+	return &mapReader{memtable: v.revised, base: v.base.second(), failedReads: v.failedReads}
+}
+
+// CheckRevised returns nil if the view's policy allows a request to a user. Otherwise it returns a
+// *command.Error: ErrRevisionsOff, or one with CodeDenied. Updates are checked again when they are applied.
+func (v *View) CheckRevised(user string, request revised.Request) error {
+	if v.revised == nil {
+		return ErrRevisionsOff
+	}
+	if v.policy.Open() {
+		return nil
+	}
+	r := v.Revised()
+	if err := checkFootprint(v.policy, user, revised.FootprintOf(r, request)); r.Err() == nil {
+		return err
+	}
+	return command.Errorf(command.CodeUnknownFailure, "this node can't read its store: %v", r.Err())
+}
+
+// features returns the names of those that are on.
+func (v *View) features() []string {
+	if v.revised == nil {
+		return nil
+	}
+	return []string{command.FeatureRevisions}
+}
+
+// RevisedResultOf returns what Apply has given for a command.Revised. The error is a *command.Error; the
+// key space's own refusals are in the result. With CodeUnknownFailure the update was executed, with any other
+// code nothing happened: CodeDenied, CodeNotSupported (the feature is off), CodeMaxConnections (try again).
+func RevisedResultOf(result any) (revised.Result, error) {
+	if r, executed := result.(revised.Result); executed {
+		return r, nil
+	}
+	return revised.Result{}, ResultOf(result).Err()
+}
+
+// summaryOf is the part of a result that enters the apply chain. The rest follows from the state.
+func summaryOf(r *revised.Result) command.Result {
+	summary := command.Result{Count: int(r.Revision)}
+	switch {
+	case r.Refusal != 0:
+		summary.Code, summary.Message = command.CodeBadInput, r.Refusal.Error()
+	case r.Succeeded:
+		summary.Message = "succeeded"
+	}
+	return summary
+}
+
+// Duties implements core.StateMachine; it is a *keeper.Keeper.
+func (s *Store) Duties() core.Duties { return s.keeper }
+
+// admitFeatureUpdate keeps clients from speaking for the master, or for its clock.
+func admitFeatureUpdate(u command.FeatureUpdate) error {
+	envelope, isRevised := u.(command.Revised)
+	if !isRevised {
+		return command.CheckFeature(u.(command.EnableFeature).Name)
+	}
+	request, err := revised.Decode(envelope.Request)
+	if err != nil {
+		return command.Errorf(command.CodeBadInput, "%v", err)
+	}
+	mastersOwn := envelope.Ballot != ""
+	switch r := request.(type) {
+	case revised.Renewed, revised.Expire, revised.Tick:
+		mastersOwn = true
+	case revised.Grant:
+		mastersOwn = mastersOwn || r.Clock != 0
+	default:
+	}
+	if mastersOwn {
+		return command.Errorf(command.CodeBadInput, "only the master renews and ends leases, and sets their clock")
+	}
+	return nil
+}
+
+// executeFeatureUpdate executes an update if the policy allows it to the caller.
+func (s *Store) executeFeatureUpdate(caller string, u command.FeatureUpdate) outcome {
+	if envelope, isRevised := u.(command.Revised); isRevised {
+		return s.executeRevised(caller, envelope)
+	}
+	err := cmp.Or(s.Policy().CheckUpdate(caller, u), command.CheckFeature(u.(command.EnableFeature).Name))
+	if err == nil && s.revised == nil {
+		s.revised = newRevisedSpace(s.keeper)
+		s.revised.use(s.txn.mutable.base)
+	}
+	return policyOutcome(err)
+}
+
+func (s *Store) executeRevised(caller string, u command.Revised) outcome {
+	if s.revised == nil {
+		return policyOutcome(ErrRevisionsOff)
+	}
+	space := s.revised.use(s.txn.mutable.base)
+	if err := s.mayExecuteRevised(caller, u); err != nil {
+		return policyOutcome(err)
+	}
+	r := revised.Execute(space, u.Request)
+	if r.Refusal == revised.ErrUnreadable {
+		space.succeeded(cmp.Or(space.Err(), r.Err()))
+	}
+	return outcome{Result: summaryOf(&r), revised: &r, textUnchained: r.Refusal != 0}
+}
+
+func (s *Store) mayExecuteRevised(caller string, u command.Revised) error {
+	space, policy := s.revised, s.Policy()
+	switch {
+	case space.mutable.writtenBytes > maxInstanceWrites:
+		return command.Errorf(command.CodeMaxConnections, "the updates before it have written too much at once: nothing was done, try again")
+	case u.Ballot != "":
+		if newest, _ := space.Get(ballotKey); u.Ballot < string(newest) {
+			return command.Errorf(command.CodeNotMaster, "another master has begun since")
+		}
+		return nil
+	case policy.Open():
+		return nil
+	}
+	request, _ := revised.Decode(u.Request) // nil has no footprint, and Execute refuses it
+	return checkFootprint(policy, caller, revised.FootprintOf(space, request))
+}
+
+// checkFootprint applies the roles on prefixes to revised keys.
+func checkFootprint(p *access.Policy, user string, f revised.Footprint) error {
+	err := p.CheckUpdate(user, command.Nop{}) // it is a user
+	if f.Admin || f.Master {
+		err = p.Require(user, command.Grant{Role: command.RoleAdmin})
+	}
+	return cmp.Or(checkSpans(p, user, command.RoleWrite, f.Writes), checkSpans(p, user, command.RoleRead, f.Reads), err)
+}
+
+func checkSpans(p *access.Policy, user string, role command.Role, spans []revised.Span) (err error) {
+	for i := 0; i < len(spans) && err == nil; i++ {
+		switch s := spans[i]; s.End {
+		case "":
+			err = p.Require(user, command.Grant{Role: role, Prefix: s.Key})
+		case revised.NoEnd:
+			err = p.RequireRange(user, role, command.Including(s.Key), command.Open())
+		default:
+			err = p.RequireRange(user, role, command.Including(s.Key), command.Excluding(s.End))
+		}
+	}
+	return err
+}
+
+// revisedResult is what Apply returns for a revised update that was executed.
+func (s *Store) revisedResult(r *revised.Result) any {
+	if size := resultBytes(r); size > maxCopiedValue {
+		if s.revised.resultBytes += size; s.revised.resultBytes > maxInstanceResults {
+			return command.Failed(command.CodeUnknownFailure, "the update was executed, but its answer was dropped: too many large ones wait")
+		}
+	}
+	return *r
+}
+
+func resultBytes(r *revised.Result) (n int) {
+	for i := range r.Entries {
+		n += listItemOverhead + len(r.Entries[i].Key) + len(r.Entries[i].Value)
+	}
+	for i := range r.Results {
+		n += resultBytes(&r.Results[i])
+	}
+	return n
+}
+
+// endRevisedInstance notes a barrier, and adds what an instance has done to the second map, its writes and
+// its failure, to the figures of the first. The first map's base must still be retained.
+func (s *Store) endRevisedInstance(v core.Value) {
+	space, plain := s.revised, &s.txn.mutable
+	if b, isBarrier := v.Barrier(); isBarrier {
+		if newest, _ := space.use(plain.base).Get(ballotKey); keeper.BallotBytes(b) > string(newest) {
+			space.Set(ballotKey, []byte(keeper.BallotBytes(b)))
+		}
+	}
+	if !space.used {
+		return
+	}
+	err := s.keeper.NoteState(space)
+	plain.fail(cmp.Or(space.Err(), err))
+	plain.writtenEntries += space.mutable.writtenEntries
+	plain.writtenBytes += space.mutable.writtenBytes
+	space.base, space.mutable.base, space.used, space.resultBytes = nil, nil, false, 0
+}
+
+// loadRevised begins anew with the second map of a base that has no immutable memtable. It reads all leases.
+func (s *Store) loadRevised(b *base) error {
+	if b.root == nil || !b.root.Meta().TwoTrees {
+		s.revised = nil
+		return s.keeper.Load(nil)
+	}
+	s.revised = newRevisedSpace(s.keeper)
+	r := &mapReader{memtable: &memtable{}, base: b.second(), failedReads: &s.failedReads}
+	err := s.keeper.Load(r)
+	return s.withRepairAdvice(cmp.Or(r.Err(), err))
+}
+
+// revisedMemtable returns the second map's mutable memtable; nil while the feature is off.
+func (s *Store) revisedMemtable() *memtable {
+	if s.revised == nil {
+		return nil
+	}
+	return &s.revised.mutable.memtable
+}
+
+// revisedMemtable returns the second map's immutable memtable; nil if the feature was off.
+func (m *immutableMemtable) revisedMemtable() *memtable {
+	if m.revised == nil {
+		return nil
+	}
+	return &m.revised.memtable
+}
