@@ -194,6 +194,17 @@ func (b *base) find(key string) (v tree.Value, found bool, err error) {
 	return b.root.Find(key)
 }
 
+// findOver returns the value of a key in a memtable and what lies below it.
+func (m *memtable) findOver(b *base, key string) (stored tree.Value, found bool, err error) {
+	if e, ok := m.entries.Get(key); ok {
+		return tree.ValueOf(m.values.of(e)), !e.deleted(), nil
+	}
+	if m.covers(key) {
+		return tree.Value{}, false, nil
+	}
+	return b.find(key)
+}
+
 // has reports whether a key is visible.
 func (b *base) has(key string) (bool, error) {
 	if visible, known := b.immutable.visibility(key); known || b.root == nil {

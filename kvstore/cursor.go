@@ -401,6 +401,10 @@ func seekLast(c *cursor, high command.Bound) {
 	}
 }
 
+// listItemOverhead is the memory that an item of a list needs beside its key and value, in
+// bytes.
+const listItemOverhead = 48
+
 // visitor receives the entries of a walk: first reserve gets the size, then fn gets the entry,
 // whose value may still be in the file. The walk ends when either returns false.
 type visitor struct {

@@ -160,9 +160,9 @@ func (e *export) Close() {
 
 // Read implements core.Export.
 func (e *export) Read(after []byte, begin bool, limit int) (chunk, last []byte, done bool, err error) {
-	w := chunkWriter{chunk: make([]byte, chunkHeader, chunkHeader+min(limit, 1<<20)), last: after, limit: limit, from: string(after)}
+	w := chunkWriter{chunk: make([]byte, chunkHeader, chunkHeader+min(limit, 1<<20)), last: after, limit: limit, lowestKey: string(after)}
 	if !begin {
-		w.from += "\x00" // the first key above it
+		w.lowestKey += "\x00" // the first key above it
 	}
 	if e.manifest.second == nil {
 		done, err = w.fill(e.root, "")
@@ -179,7 +179,7 @@ func (e *export) Read(after []byte, begin bool, limit int) (chunk, last []byte, 
 
 // chunkWriter fills one chunk.
 type chunkWriter struct {
-	from        string // the lowest key that it may hold
+	lowestKey   string // the lowest key that it may hold
 	limit       int
 	chunk, last []byte
 	count       uint32
@@ -187,7 +187,7 @@ type chunkWriter struct {
 
 // fill adds the entries of a tree, each key behind the tag, and reports whether it has come to their end.
 func (w *chunkWriter) fill(root *tree.Root, tag string) (done bool, err error) {
-	from, inside := strings.CutPrefix(max(w.from, tag), tag)
+	from, inside := strings.CutPrefix(max(w.lowestKey, tag), tag)
 	if !inside {
 		return true, nil // earlier chunks had all of this tree
 	}

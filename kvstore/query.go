@@ -177,10 +177,6 @@ func (v *View) multiGetOption(keys []string, reserve func(int) bool) (command.An
 	return command.Answer{Options: options}, err
 }
 
-// listItemOverhead is the memory that an item of a list needs beside its key and value, in
-// bytes.
-const listItemOverhead = 48
-
 func (v *View) keys(first, last command.Bound, limit int32, reserve func(int) bool) (command.Answer, error) {
 	var keys []string
 	err := v.countFailure(ascendKeys(v.memtable, v.base, first, last, int(limit), reserve, func(key string) { keys = append(keys, key) }))

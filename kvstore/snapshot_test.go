@@ -16,7 +16,9 @@ import (
 // in it.
 func source(t *testing.T, rng *rand.Rand) (s *Store, log []core.Value) {
 	s = onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 12, CheckpointBytes: 300})
-	log = randomLog(rng, 60)
+	if log = randomLog(rng, 60); rng.IntN(2) == 0 {
+		log = withRevised(rng, log)
+	}
 	for _, v := range log {
 		applyValue(s, slices.Clone(v))
 		runSlice(s)
@@ -39,7 +41,8 @@ func transfer(t *testing.T, from core.Export, to core.Import, chunkBytes int) {
 		require.NoError(t, to.Add(chunk))
 		resume, first := to.After()
 		require.Equal(t, string(last), string(resume))
-		require.Equal(t, from.(*export).manifest.keys == 0, first)
+		m := from.(*export).manifest
+		require.Equal(t, m.keys == 0 && (m.second == nil || m.second.Keys == 0), first)
 	}
 }
 

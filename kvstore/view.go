@@ -88,17 +88,6 @@ func (v *View) find(key string) (stored tree.Value, found bool, err error) {
 	return v.memtable.findOver(v.base, key)
 }
 
-// findOver is find in a memtable and what lies below it.
-func (m *memtable) findOver(b *base, key string) (stored tree.Value, found bool, err error) {
-	if e, ok := m.entries.Get(key); ok {
-		return tree.ValueOf(m.values.of(e)), !e.deleted(), nil
-	}
-	if m.covers(key) {
-		return tree.Value{}, false, nil
-	}
-	return b.find(key)
-}
-
 // Exists reports whether key has a value.
 func (v *View) Exists(key string) (bool, error) {
 	if e, ok := v.memtable.entries.Get(key); ok {

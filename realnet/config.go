@@ -54,6 +54,10 @@ type Config struct {
 	RetentionBytes   int64
 	RetentionEntries uint64
 	NoCompression    bool // old segments stay as they were written
+	// As master the node compacts the revised key space's history that is older than HistoryAge (0: an hour),
+	// or beyond HistoryBytes (0: 1 GiB). Negative: no such limit.
+	HistoryAge   time.Duration
+	HistoryBytes int64
 
 	LeasePeriod      time.Duration // 0: core.DefaultLease
 	BootstrapWithout []string      // voters to go on without at first boot

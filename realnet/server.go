@@ -112,9 +112,11 @@ func (s *Server) openStore() (*kvstore.Store, error) {
 	if err := removeCopies(s.storeDisk, s.cfg.StoreFile); err != nil {
 		return nil, err
 	}
-	store, err := kvstore.Open(kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: tree.NewCache(s.cfg.StoreCache),
+	opts := kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: tree.NewCache(s.cfg.StoreCache),
 		Functions: s.cfg.Functions, CheckpointEntries: uint64(s.cfg.CheckpointEntries), CheckpointBytes: uint64(s.cfg.CheckpointBytes),
-		MemtablesPerPoint: uint64(s.cfg.Limits.Scarcity), HistoryBytes: kvstore.DefaultHistoryBytes / s.cfg.Limits.Scarcity})
+		MemtablesPerPoint: uint64(s.cfg.Limits.Scarcity), HistoryBytes: kvstore.DefaultHistoryBytes / s.cfg.Limits.Scarcity}
+	opts.Revisions.Age, opts.Revisions.Bytes = s.cfg.HistoryAge, s.cfg.HistoryBytes
+	store, err := kvstore.Open(opts)
 	if err != nil {
 		return nil, fmt.Errorf("realnet: store in %s: %w", s.cfg.resolve(s.cfg.StoreDir), err)
 	}

@@ -72,6 +72,7 @@
 //	sequence.go, scan.go  atomic sequences; iteration by pages
 //	watch.go              following a prefix
 //	tls.go, users.go      certificates; users and their roles
+//	features.go           what a cluster may turn on
 //	retry.go              where a request goes, and when it is retried
 //	master.go             finding the master
 //	members.go, health.go the membership and its own health, as a node reports them

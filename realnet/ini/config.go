@@ -36,6 +36,10 @@ type Config struct {
 
 	RetentionBytes   int64 // bytes of log below the checkpoint; -1: the server's default
 	RetentionEntries uint64
+
+	// History of the revised key space; 0: the server's default, -1: no such limit.
+	HistoryAge   time.Duration
+	HistoryBytes int64
 }
 
 // Node is one node's section.

@@ -84,6 +84,8 @@ var Options = []Option{
 	{Place: PlaceGlobal, Key: "checkpoint_period", Type: TypeDuration, Default: "30s", Meaning: "time after which the same happens if anything has changed", Ours: true},
 	{Place: PlaceGlobal, Key: "log_retention", Type: TypeSize, Default: "1 GiB", Meaning: "bytes of log that stay below the checkpoint, so that a node that was away catches up by log", Ours: true},
 	{Place: PlaceGlobal, Key: "log_retention_entries", Type: TypeInt, Default: "0", Meaning: "instances that stay below the checkpoint, also if they are more than `log_retention`", Ours: true},
+	{Place: PlaceGlobal, Key: "history_age", Type: TypeDuration, Default: "1h", Meaning: "with the feature `revisions`: the master compacts history that is older; `0`: never", Ours: true},
+	{Place: PlaceGlobal, Key: "history_bytes", Type: TypeSize, Default: "1 GiB", Meaning: "and the oldest history, in pieces of 64 MiB, while there is more than this; `0`: never", Ours: true},
 	{Place: PlaceGlobal, Key: "log_compression", Type: TypeBool, Default: "true", Meaning: "segments that are no longer written are compressed to `NNN.tlx` in the background", Ours: true},
 	{Place: PlaceGlobal, Key: "quorum", Type: TypeInt, Effect: Inert, Meaning: "a majority of the voters rules; a smaller quorum would allow two histories"},
 	{Place: PlaceGlobal, Key: "master", Type: TypeString, Meaning: "the only node that may become master; without it the cluster is down"},

@@ -15,16 +15,25 @@ const (
 	minCheckpoint = 1 << 10 // bytes of keys and values
 	maxCheckpoint = 1 << 40
 	maxRetention  = 1 << 50 // bytes
+	maxHistoryAge = 10 * 365 * 24 * time.Hour
 )
 
 // store reads what [global] says of the store, of its checkpoints and of how much
-// log stays.
+// log and history stay.
 func (l *loader) store(cfg *Config, global *Section) {
 	cfg.CheckpointEntries = int(l.int(global, "checkpoint_entries", 1, 1<<31-1))
 	cfg.CheckpointBytes = l.size(global, "checkpoint_bytes", minCheckpoint, maxCheckpoint, 0)
 	cfg.CheckpointPeriod = l.duration(global, "checkpoint_period", 10*time.Millisecond, 24*time.Hour)
 	cfg.RetentionBytes = l.size(global, "log_retention", 0, maxRetention, -1)
 	cfg.RetentionEntries = uint64(l.int(global, "log_retention_entries", 0, 1<<62))
+	cfg.HistoryBytes = l.size(global, "history_bytes", 0, maxRetention, 0)
+	cfg.HistoryAge = l.duration(global, "history_age", 0, maxHistoryAge)
+	if _, set := global.Lookup("history_bytes"); set && cfg.HistoryBytes == 0 {
+		cfg.HistoryBytes = -1
+	}
+	if _, set := global.Lookup("history_age"); set && cfg.HistoryAge == 0 {
+		cfg.HistoryAge = -1
+	}
 }
 
 // dirs reads where a node keeps what.

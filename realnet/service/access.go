@@ -106,14 +106,13 @@ func (s *session) audit(verb, object string, err error) {
 	s.service.cfg.Audit.Record(o)
 }
 
-// changeUser serves a change of users or roles, and writes its line of the audit once it has an outcome.
-func (s *session) changeUser(r *wire.Request, change command.UserChange) bool {
-	verb, object := wire.DescribeChange(change)
+// auditedUpdate serves a change of users, roles or features, and writes its line of the audit once it has an outcome.
+func (s *session) auditedUpdate(r *wire.Request, verb, object string) bool {
 	if !s.submitUpdates() || !s.waitIdle() {
 		return false
 	}
 	s.failure = nil
-	if err := s.checkFirstUser(change); err != nil {
+	if err := s.checkFirstUser(r.Update); err != nil {
 		s.audit(verb, object, err)
 		return s.failWith(err)
 	}
@@ -131,8 +130,8 @@ func (s *session) changeUser(r *wire.Request, change command.UserChange) bool {
 
 // checkFirstUser keeps a node from becoming the only admin. On a node's machine the command line shows that
 // node's certificate, and the operator may not know it.
-func (s *session) checkFirstUser(change command.UserChange) error {
-	if _, adds := change.(command.AddUser); !adds || !tlsport.Describe(s.nc).Identity.Node || !s.service.backend.Policy().Open() {
+func (s *session) checkFirstUser(u command.Update) error {
+	if _, adds := u.(command.AddUser); !adds || !tlsport.Describe(s.nc).Identity.Node || !s.service.backend.Policy().Open() {
 		return nil
 	}
 	if members := s.service.cfg.Members(); members.Find(s.user) == nil {

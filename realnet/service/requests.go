@@ -74,8 +74,13 @@ func (v *Service) refusal(u command.Update) error {
 
 // queueUpdate adds an update to the batch, or refuses it.
 func (s *session) queueUpdate(r *wire.Request) bool {
-	if change, ok := r.Update.(command.UserChange); ok {
-		return s.changeUser(r, change)
+	switch u := r.Update.(type) {
+	case command.UserChange:
+		verb, object := wire.DescribeChange(u)
+		return s.auditedUpdate(r, verb, object)
+	case command.EnableFeature:
+		return s.auditedUpdate(r, "feature enable", u.Name)
+	default:
 	}
 	c, alive := s.newCall(r)
 	if c == nil {

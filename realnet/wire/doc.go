@@ -30,6 +30,7 @@
 //	sequence.go    the payload of SEQUENCE, both ways
 //	response.go    answers encoded            reply.go     answers decoded, by replyreader.go
 //	users.go       our own commands, about users
+//	features.go    and about features
 //	watch.go       our own command that follows a prefix
 //	stats.go       the STATISTICS payload: named fields
 //	codec.go       the primitives

@@ -61,6 +61,8 @@ func UpdateOp(u command.Update) Op {
 		return OpSequence
 	case command.UserChange:
 		return OpChangeUser
+	case command.EnableFeature:
+		return OpEnableFeature
 	default:
 		panic(fmt.Sprintf("wire: unknown update %T", u))
 	}
@@ -90,6 +92,8 @@ func AppendUpdate(b []byte, u command.Update) []byte {
 		return appendPayload(b, u)
 	case command.UserChange:
 		return AppendString(b, command.Encode(u))
+	case command.EnableFeature:
+		return AppendString(b, u.Name)
 	default:
 		return appendPayload(b, command.Sequence{Updates: []command.Update{u}})
 	}
@@ -122,6 +126,8 @@ func QueryOp(q command.Query) Op {
 		return OpGetKeyCount
 	case command.ListUsers:
 		return OpListUsers
+	case command.ListFeatures:
+		return OpListFeatures
 	default:
 		panic(fmt.Sprintf("wire: unknown query %T", q))
 	}
@@ -156,7 +162,7 @@ func AppendQuery(b []byte, c Consistency, q command.Query) []byte {
 		return appendRange(b, q.High, q.Low, q.Max)
 	case command.PrefixKeys:
 		return AppendInt32(AppendString(b, q.Prefix), q.Max)
-	case command.ListUsers:
+	case command.ListUsers, command.ListFeatures:
 		return b
 	default:
 		panic(fmt.Sprintf("wire: unknown query %T", q))

@@ -63,9 +63,11 @@ const (
 	OpUserHook               Op = 0x45
 	OpLastEntries3           Op = 0x46
 
-	OpChangeUser Op = 0x60 // ours, like the next; see users.go
-	OpListUsers  Op = 0x61
-	OpWatch      Op = 0x68 // ours; see watch.go
+	OpChangeUser    Op = 0x60 // ours, like the next; see users.go
+	OpListUsers     Op = 0x61
+	OpEnableFeature Op = 0x62 // ours, like the next; see features.go
+	OpListFeatures  Op = 0x63
+	OpWatch         Op = 0x68 // ours; see watch.go
 
 	// OpEnd is above all commands.
 	OpEnd = OpWatch + 1
@@ -155,6 +157,8 @@ var layouts = map[Op]*layout{
 	OpUserHook:               {"USER_HOOK", true, false, []field{fieldConsistency, fieldString}},
 	OpChangeUser:             {"CHANGE_USER", true, true, []field{fieldString}},
 	OpListUsers:              {"LIST_USERS", true, true, []field{fieldConsistency}},
+	OpEnableFeature:          {"ENABLE_FEATURE", true, true, []field{fieldString}},
+	OpListFeatures:           {"LIST_FEATURES", true, true, []field{fieldConsistency}},
 	OpWatch:                  {"WATCH", true, true, []field{fieldString, fieldString}},
 
 	OpLastEntries:     {name: "LAST_ENTRIES"},

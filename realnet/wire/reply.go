@@ -72,7 +72,7 @@ func ReadReply(r *bufio.Reader, op Op) (Reply, error) {
 func (d *replyReader) result(a *Reply, op Op) {
 	switch op {
 	case OpSet, OpDelete, OpSequence, OpSyncedSequence, OpConfirm, OpAssert, OpAssertExists,
-		OpNop, OpFlushStore, OpDropMaster, OpOptDB, OpDefragDB, OpCopyDBToHead, OpChangeUser:
+		OpNop, OpFlushStore, OpDropMaster, OpOptDB, OpDefragDB, OpCopyDBToHead, OpChangeUser, OpEnableFeature:
 	case OpPing, OpGet, OpCurrentState, OpStatistics, OpUserHook, OpListUsers:
 		a.Bytes = d.string()
 	case OpWhoMaster, OpTestAndSet, OpReplace, OpUserFunction:
@@ -88,7 +88,7 @@ func (d *replyReader) result(a *Reply, op Op) {
 			d.fail("GET_TXID without a stamp")
 		}
 		a.Count = d.int64()
-	case OpRange, OpPrefixKeys:
+	case OpRange, OpPrefixKeys, OpListFeatures:
 		a.Keys = list(d, d.text)
 		reverse(a.Keys)
 	case OpMultiGet:

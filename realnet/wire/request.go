@@ -32,7 +32,7 @@ func DecodeRequest(frame []byte) (Request, error) {
 		r.Consistency = c.consistency()
 		r.Name = c.text()
 	case OpExists, OpGet, OpAssert, OpAssertExists, OpMultiGet, OpMultiGetOption, OpPrefixKeys,
-		OpRange, OpRangeEntries, OpRevRangeEntries, OpListUsers:
+		OpRange, OpRangeEntries, OpRevRangeEntries, OpListUsers, OpListFeatures:
 		r.Consistency = c.consistency()
 		r.Query = c.query(r.Op)
 	case OpGetKeyCount:
@@ -43,7 +43,7 @@ func DecodeRequest(frame []byte) (Request, error) {
 			return r, err
 		}
 		r.Update = s
-	case OpSet, OpConfirm, OpDelete, OpDeletePrefix, OpTestAndSet, OpReplace, OpUserFunction, OpNop:
+	case OpSet, OpConfirm, OpDelete, OpDeletePrefix, OpTestAndSet, OpReplace, OpUserFunction, OpNop, OpEnableFeature:
 		r.Update = c.update(r.Op)
 	case OpChangeUser:
 		var err error
@@ -57,7 +57,7 @@ func DecodeRequest(frame []byte) (Request, error) {
 // IsUpdate reports whether a command, as a Scanner has found it, goes through the log.
 func IsUpdate(frame []byte) bool {
 	switch c := (requestReader{b: frame}); Op(uint32(c.int32())) {
-	case OpSet, OpConfirm, OpDelete, OpDeletePrefix, OpTestAndSet, OpReplace, OpUserFunction, OpNop, OpSequence, OpSyncedSequence, OpChangeUser:
+	case OpSet, OpConfirm, OpDelete, OpDeletePrefix, OpTestAndSet, OpReplace, OpUserFunction, OpNop, OpSequence, OpSyncedSequence, OpChangeUser, OpEnableFeature:
 		return true
 	default:
 		return false
@@ -102,6 +102,8 @@ func (c *requestReader) update(op Op) command.Update {
 		return command.Replace{Key: c.text(), Wanted: c.option()}
 	case OpUserFunction:
 		return command.UserFunction{Name: c.text(), Arg: c.option()}
+	case OpEnableFeature:
+		return enableFeature(c.string())
 	case OpNop:
 		return command.Nop{}
 	default:
@@ -131,6 +133,8 @@ func (c *requestReader) query(op Op) command.Query {
 		return command.RangeEntries{First: c.bound(), Last: c.bound(), Max: c.int32()}
 	case OpRevRangeEntries:
 		return command.RevRangeEntries{High: c.bound(), Low: c.bound(), Max: c.int32()}
+	case OpListFeatures:
+		return command.ListFeatures{}
 	case OpListUsers:
 		return command.ListUsers{}
 	default:

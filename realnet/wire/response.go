@@ -72,7 +72,7 @@ func StreamAnswer(b []byte, op Op, a command.Answer, flush func([]byte) []byte) 
 		return AppendInt64(b, a.Count)
 	case OpMultiGet:
 		return streamReversed(b, a.Values, streamString[[]byte], flush)
-	case OpRange, OpPrefixKeys:
+	case OpRange, OpPrefixKeys, OpListFeatures:
 		return streamReversed(b, a.Keys, streamString[string], flush)
 	case OpRangeEntries, OpRevRangeEntries:
 		return streamReversed(b, a.Entries, streamEntry, flush)

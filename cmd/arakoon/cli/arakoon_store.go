@@ -46,11 +46,17 @@ func verifyStore(w io.Writer, f storeFile) error {
 	return nil
 }
 
+// warnOfRevisedKeys is for whatever takes only the plain keys of a state that has both kinds.
+const warnOfRevisedKeys = "warning: the store has the feature revisions, and the keys of etcd's clients are left out: this takes plain keys only"
+
 // dumpAsArakoon is --dump-store: the counter first, then what Arakoon keeps beside
 // the keys and this store doesn't, then the entries if they are asked for. Of a damaged
 // store that is all that can be read: there may be no other one.
 func dumpAsArakoon(w, problems io.Writer, f storeFile, values bool) error {
 	begin := func(m tree.Meta) {
+		if m.TwoTrees && values {
+			fmt.Fprintln(problems, warnOfRevisedKeys)
+		}
 		counter := "None"
 		if m.Applied > 0 {
 			counter = fmt.Sprintf("Some (\"%d\")", m.Applied)

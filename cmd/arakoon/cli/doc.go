@@ -27,6 +27,7 @@
 //	dumps            dump.go, loadverb.go, importverb.go, target.go
 //	the cluster      clusterverbs.go, order.go, masterverbs.go, localityverbs.go, memberverbs.go
 //	TLS and roles    tlsverbs.go, tlsshow.go, userverbs.go
+//	features         featureverbs.go
 //	one node         nodeverbs.go, nodestatus.go, remote.go
 //	files, offline   logverb.go, storeverbs.go, proveverb.go
 //	a local cluster  dev.go, tour.go

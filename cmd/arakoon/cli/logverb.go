@@ -99,15 +99,17 @@ func (a *app) dumpLog(d *offline.Disk) error {
 	return errors.Join(tlog.DumpWithUpdates(w, d, ".", describeUserChange), w.Flush())
 }
 
-// describeUserChange puts a change of users into words, with its caller and without a token's hash.
+// describeUserChange puts a change of users or features into words, with its caller and without a token's hash.
 // It returns "" for other updates: a dump of a log shows no keys.
 func describeUserChange(update []byte) string {
 	u, _ := command.Decode(update)
 	_, bare := command.Caller(u)
-	if _, ok := bare.(command.UserChange); !ok {
+	switch bare.(type) {
+	case command.UserChange, command.EnableFeature:
+		return command.Describe(u)
+	default:
 		return ""
 	}
-	return command.Describe(u)
 }
 
 func (a *app) listLog(d *offline.Disk) error {

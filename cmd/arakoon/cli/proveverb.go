@@ -99,6 +99,9 @@ func (a *app) dumpState(ctx context.Context, path string, st *prove.State) error
 	if err != nil {
 		return err
 	}
+	if st.HasRevisedKeys() {
+		fmt.Fprintln(a.stderr, warnOfRevisedKeys)
+	}
 	w := bufio.NewWriter(to)
 	d, err := a.newDump(w)
 	if err == nil {

@@ -111,7 +111,7 @@ func (a *app) checkStore(f storeFile) error {
 		for _, x := range r.Findings {
 			findings = append(findings, object{"page": x.Page, "text": x.Text})
 		}
-		return errors.Join(a.json(object{"clean": r.Clean(), "instance": r.Meta.Applied, "keys": r.Keys, "content_digest": r.Sum.String(),
+		return errors.Join(a.json(object{"clean": r.Clean(), "instance": r.Meta.Applied, "keys": r.Keys, "content_digest": r.Sum.String(), "revised_entries": r.Second.Keys,
 			"pages": r.Pages, "free_pages": r.FreePages, "findings": findings, "more_findings": r.More, "notes": orEmpty(r.Notes)}), failed)
 	}
 	w := bufio.NewWriter(a.stdout)
@@ -123,6 +123,9 @@ func (a *app) checkStore(f storeFile) error {
 	}
 	for _, n := range r.Notes {
 		fmt.Fprintf(w, "note: %s\n", n)
+	}
+	if r.Meta.TwoTrees {
+		fmt.Fprintf(w, "revised key space: %d entries with history and leases, digest %v\n", r.Second.Keys, r.Second.Sum)
 	}
 	word := "clean"
 	if failed != nil {
@@ -160,6 +163,9 @@ func (a *app) statStore(f storeFile) error {
 	}
 	row("keys", "%d", s.Keys)
 	row("content digest", "%v", s.Sum)
+	if s.Second.Keys > 0 {
+		row("revised key space", "%d entries with history and leases, digest %v", s.Second.Keys, s.Second.Sum)
+	}
 	row("file", "%s, %d pages", size(s.FileBytes), s.Pages)
 	row("height", "%d", s.Height)
 	row("leaf pages", "%d, filled %d %%", s.LeafPages, s.LeafFill)
@@ -187,7 +193,7 @@ func statObject(s *tree.FileStat) object {
 	for _, m := range s.Slots {
 		slots = append(slots, object{"checkpoint": m.Checkpoint, "instance": m.Meta.Applied, "installed": m.Meta.Installed, "newest": m.Newest, "bad": m.Bad})
 	}
-	return object{"keys": s.Keys, "content_digest": s.Sum.String(), "file_bytes": s.FileBytes, "pages": s.Pages, "height": s.Height,
+	return object{"keys": s.Keys, "content_digest": s.Sum.String(), "revised_entries": s.Second.Keys, "file_bytes": s.FileBytes, "pages": s.Pages, "height": s.Height,
 		"leaf_pages": s.LeafPages, "leaf_fill_percent": s.LeafFill, "branch_pages": s.BranchPages, "overflow_pages": s.OverflowPages,
 		"free_pages": s.FreePages, "free_list_pages": s.FreeListPages, "subtrees_to_free": s.ToFree, "slots": slots}
 }

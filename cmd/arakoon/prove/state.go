@@ -15,7 +15,7 @@ import (
 type State struct {
 	Instance core.Instance
 	Keys     uint64
-	Content  kvstore.Digest // of all entries
+	Content  kvstore.Digest // of all plain entries
 	Chain    kvstore.Chain  // of all values and results so far
 	view     *kvstore.View
 }
@@ -27,7 +27,10 @@ func (s *State) release() {
 	}
 }
 
-// Entries calls fn with every entry, ascending, until it fails.
+// HasRevisedKeys reports whether the state has a revised key space, which Entries leaves out.
+func (s *State) HasRevisedKeys() bool { return s.view.Revised() != nil }
+
+// Entries calls fn with every plain entry, ascending, until it fails.
 func (s *State) Entries(fn func(key string, value []byte) error) error {
 	var failed error
 	err := s.view.Ascend(command.Open(), command.Open(), -1, func(key string, value []byte) {

@@ -1,0 +1,292 @@
+package kvstore
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/keeper"
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
+)
+
+func newRevisedCluster(t *testing.T, r keeper.Retention) *testCluster {
+	c := newTestCluster(t, 3, 0, Options{Revisions: r})
+	require.NoError(t, c.submit(enableRevisions).Err)
+	return c
+}
+
+func (c *testCluster) revise(request revised.Request) revised.Result {
+	a := c.submit(envelope(request))
+	require.NoError(c.t, a.Err)
+	r, err := RevisedResultOf(a.Result)
+	require.NoError(c.t, err)
+	require.NoError(c.t, r.Err())
+	return r
+}
+
+func (n *testNode) ask(question any) (tag any) {
+	tag = new(int)
+	n.Consult(question, tag)
+	return tag
+}
+
+func (c *testCluster) consult(question any) keeper.LeaseStatus {
+	a := c.await(c.master().ask(question))
+	require.NoError(c.t, a.Err)
+	return a.Result.(keeper.LeaseStatus)
+}
+
+// counters are those of the node that has applied most.
+func (c *testCluster) counters() revised.Counters {
+	newest := c.nodes[0].store
+	for _, n := range c.nodes {
+		if n.store.Applied() > newest.Applied() {
+			newest = n.store
+		}
+	}
+	v := view(newest)
+	defer v.Release()
+	counters, err := revised.ReadCounters(v.Revised())
+	require.NoError(c.t, err)
+	return counters
+}
+
+// changeMaster cuts the master off until there is another, and returns how long that took.
+func (c *testCluster) changeMaster() time.Duration {
+	old, began := c.master(), c.now
+	old.cutOff = true
+	c.master()
+	old.cutOff = false
+	return c.now.Sub(began)
+}
+
+// lastsFor returns after how long no lease is left.
+func (c *testCluster) lastsFor(since core.Time) time.Duration {
+	c.until("the end of all leases", func() bool { return c.counters().Leases == 0 })
+	return c.now.Sub(since)
+}
+
+func TestLease_LastsWhileKeptAliveAndEndsWithItsKeys(t *testing.T) {
+	c := newRevisedCluster(t, keeper.Retention{})
+	c.revise(revised.Grant{ID: 1, TTL: 5})
+	c.revise(revised.Put{Key: "k", Lease: 1})
+	require.True(t, c.consult(keeper.KeepAlive{ID: 1}).Lease.Renewed)
+	applied := c.master().store.Applied()
+	for range 4 {
+		c.pass(4 * time.Second)
+		require.Less(t, c.consult(keeper.TimeToLive{ID: 1}).Remaining, time.Second)
+		require.Equal(t, 5*time.Second, c.consult(keeper.KeepAlive{ID: 1}).Remaining)
+	}
+	require.Equal(t, applied, c.master().store.Applied(), "only the first keep-alive enters the log")
+	require.InDelta(t, 5.2, c.lastsFor(c.now).Seconds(), 0.15)
+	require.Zero(t, c.counters().Keys)
+	require.Equal(t, keeper.LeaseStatus{Revision: 3}, c.consult(keeper.KeepAlive{ID: 1}))
+	for _, n := range c.nodes {
+		if n != c.master() {
+			require.ErrorIs(t, c.await(n.ask(keeper.KeepAlive{ID: 1})).Err, replica.ErrNotMaster)
+		}
+	}
+	c.revise(revised.Grant{ID: 2, TTL: revised.MaxTTL})
+	require.Equal(t, revised.MaxTTL*time.Second, c.consult(keeper.KeepAlive{ID: 2}).Remaining)
+}
+
+func TestLease_IsWholeAgainAtANewMasterOnlyIfItWasRenewed(t *testing.T) {
+	c := newRevisedCluster(t, keeper.Retention{})
+	c.revise(revised.Grant{ID: 1, TTL: 10})
+	c.consult(keeper.KeepAlive{ID: 1})
+	c.pass(8 * time.Second)
+	c.consult(keeper.KeepAlive{ID: 1})
+	c.changeMaster()
+	require.InDelta(t, 10.3, c.lastsFor(c.now).Seconds(), 0.2)
+
+	c.pass(time.Minute) // the state's clock stands still meanwhile
+	granted, allowed := c.now, 42*time.Second
+	c.revise(revised.Grant{ID: 2, TTL: 40})
+	for range 4 {
+		c.pass(8 * time.Second)
+		allowed += c.changeMaster() + 1200*time.Millisecond
+	}
+	lasted := c.lastsFor(granted)
+	require.GreaterOrEqual(t, lasted, 40*time.Second)
+	require.LessOrEqual(t, lasted, allowed, "V6")
+}
+
+// The last Tick before the change comes right after the grant.
+func TestLease_NeverRenewedIsNotShortenedByANewMaster(t *testing.T) {
+	c := newRevisedCluster(t, keeper.Retention{})
+	c.revise(revised.Grant{ID: 1, TTL: 100})
+	c.pass(900 * time.Millisecond)
+	granted := c.now
+	c.revise(revised.Grant{ID: 2, TTL: 5})
+	c.until("a Tick", func() bool { return c.counters().Clock == 1 })
+	used := c.now.Sub(granted)
+	c.changeMaster()
+	require.GreaterOrEqual(t, c.consult(keeper.TimeToLive{ID: 2}).Remaining, 5*time.Second-used)
+}
+
+func TestLease_AKeepAliveWaitsForTheExpireThatIsUnderWay(t *testing.T) {
+	c := newRevisedCluster(t, keeper.Retention{})
+	c.revise(revised.Grant{ID: 1, TTL: 2})
+	c.consult(keeper.KeepAlive{ID: 1})
+	m := c.master()
+	last := m.Reads().Freshness().Last
+	c.until("an Expire", func() bool { return m.Reads().Freshness().Last > last })
+	require.False(t, c.consult(keeper.KeepAlive{ID: 1}).Found)
+	c.revise(revised.Grant{ID: 1, TTL: 2})
+	require.True(t, c.consult(keeper.KeepAlive{ID: 1}).Found, "the same ID is another lease")
+}
+
+// V5 and V6. Clients ask any node, at intervals near the length of their leases, while nodes are cut off and paused.
+func TestLease_NeverEndsWithinItsLengthAfterAKeepAlive(t *testing.T) {
+	answered, ended := 0, 0
+	for seed := range uint64(6) {
+		rng, c := rand.New(rand.NewPCG(seed, 9)), newRevisedCluster(t, keeper.Retention{})
+		holders := make([]holder, 12)
+		for range 4000 {
+			c.disturb(rng)
+			for i := range holders {
+				holders[i].act(c, rng, int64(i+1))
+			}
+			c.turn()
+			for i := range holders {
+				holders[i].check(c, int64(i+1), fmt.Sprint("seed ", seed))
+			}
+		}
+		for _, n := range c.nodes {
+			n.paused, n.cutOff = false, false
+		}
+		require.Less(t, c.lastsFor(c.now), holderTTL+5*testLeasePeriod, "seed %d", seed)
+		for _, h := range holders {
+			answered += h.answered
+		}
+		ended += int(c.counters().Grants)
+	}
+	require.Greater(t, answered, 200)
+	require.Greater(t, ended, 200)
+}
+
+func (c *testCluster) disturb(rng *rand.Rand) {
+	if rng.IntN(150) != 0 {
+		return
+	}
+	for _, n := range c.nodes {
+		n.paused, n.cutOff = false, false
+	}
+	n := c.nodes[rng.IntN(len(c.nodes))]
+	n.paused, n.cutOff = rng.IntN(3) == 0, rng.IntN(3) > 0
+}
+
+const holderTTL = 4 * time.Second
+
+// holder is a client with one lease at a time.
+type holder struct {
+	tag            any // of its request; nil: none is open
+	sentAt, nextAt core.Time
+	serial         int64     // of the lease that it was promised
+	promised       core.Time // until when
+	answered       int
+}
+
+func (h *holder) act(c *testCluster, rng *rand.Rand, id int64) {
+	n := c.nodes[rng.IntN(len(c.nodes))]
+	if c.now < h.nextAt || n.paused {
+		return
+	}
+	h.sentAt, h.nextAt = c.now, c.now.Add(holderTTL-time.Second+time.Duration(rng.IntN(1300))*time.Millisecond)
+	if h.serial != 0 {
+		h.tag = n.ask(keeper.KeepAlive{ID: id})
+		return
+	}
+	h.tag = new(int)
+	n.Submit(replica.Request{Update: command.Encode(envelope(revised.Grant{ID: id, TTL: int64(holderTTL / time.Second)})), Tag: h.tag})
+}
+
+func (h *holder) check(c *testCluster, id int64, run string) {
+	if a, done := c.answers[h.tag]; done {
+		h.tag = nil
+		h.hear(a)
+	}
+	for _, n := range c.nodes {
+		if c.now < h.promised && n.Reads().Leased(c.clock) && !n.paused {
+			v := view(n.store)
+			l, _ := revised.ReadLease(v.Revised(), id)
+			v.Release()
+			if l.Serial != h.serial {
+				c.t.Fatalf("%s: lease %d has ended %v before its time", run, id, h.promised.Sub(c.now))
+			}
+		}
+	}
+}
+
+func (h *holder) hear(a replica.Answer) {
+	switch r := a.Result.(type) {
+	case keeper.LeaseStatus:
+		h.serial, h.promised = r.Lease.Serial, h.sentAt.Add(r.Remaining)
+		h.answered++
+	case revised.Result:
+		if r.Refusal == 0 {
+			h.serial, h.promised = r.Leases[0].Serial, h.sentAt.Add(holderTTL)
+		}
+	default:
+		h.nextAt = 0
+	}
+}
+
+// V9.
+func TestLease_ManyEndInBoundedStepsAndOtherUpdatesPass(t *testing.T) {
+	const leases, keysEach = 3000, 2
+	c := newRevisedCluster(t, keeper.Retention{})
+	m := c.master()
+	for id := range int64(leases) {
+		m.Submit(replica.Request{Update: command.Encode(envelope(revised.Grant{ID: 1 + id, TTL: 5}))})
+		for k := range keysEach {
+			m.Submit(replica.Request{Update: command.Encode(envelope(revised.Put{Key: fmt.Sprint(id, "/", k), Lease: 1 + id}))})
+		}
+	}
+	c.until("all keys", func() bool { return c.counters().Keys == leases*keysEach })
+	before := c.counters().Revision
+	c.until("the first Expire", func() bool { return c.counters().Leases < leases })
+	require.NoError(t, c.submit(set("k", "v")).Err)
+	require.Greater(t, c.counters().Leases, int64(leases/2), "the update didn't wait for all of them")
+	c.lastsFor(c.now)
+	require.GreaterOrEqual(t, c.counters().Revision-before, int64(leases*keysEach/1000), "1000 keys in one revision at most")
+}
+
+func TestCompaction_ByAgeGoesOnAtANewMaster(t *testing.T) {
+	c := newRevisedCluster(t, keeper.Retention{Age: 40 * time.Second})
+	began := c.now
+	c.revise(revised.Put{Key: "k"})
+	old := c.revise(revised.Put{Key: "k"}).Revision
+	c.pass(20 * time.Second)
+	young := c.revise(revised.Put{Key: "k"}).Revision
+	c.changeMaster()
+	c.until("a compaction", func() bool { return c.counters().Compacted > 0 })
+	require.InDelta(t, 43, c.now.Sub(began).Seconds(), 3)
+	require.Equal(t, old, c.counters().Compacted)
+	c.until("the next one", func() bool { return c.counters().Compacted == young })
+	c.pass(time.Minute)
+	applied := c.master().store.Applied()
+	c.pass(time.Minute)
+	require.Equal(t, applied, c.master().store.Applied(), "a cluster at rest writes nothing")
+}
+
+func TestCompaction_ByBytesOrNever(t *testing.T) {
+	for _, keep := range []int64{1000, -1} {
+		c := newRevisedCluster(t, keeper.Retention{Age: -1, Bytes: keep})
+		for i := range 8 {
+			r := c.revise(revised.Put{Key: "k", Value: make([]byte, 500)})
+			if i == 5 {
+				c.revise(revised.Compact{Revision: 2}) // closes the run
+			}
+			require.EqualValues(t, i+2, r.Revision)
+		}
+		c.pass(time.Second)
+		require.Equal(t, map[int64]int64{1000: 9, -1: 2}[keep], c.counters().Compacted)
+	}
+}

@@ -1,0 +1,335 @@
+package kvstore
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/keeper"
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
+)
+
+var enableRevisions = command.EnableFeature{Name: command.FeatureRevisions}
+
+func envelope(r revised.Request) command.Revised { return command.Revised{Request: revised.Encode(r)} }
+
+func updatesValue(updates ...command.Update) core.Value {
+	var encoded [][]byte
+	for _, u := range updates {
+		encoded = append(encoded, command.Encode(u))
+	}
+	return core.EncodeBatch(encoded)
+}
+
+func codeAfter(s *Store, u command.Update) command.Code {
+	return ResultOf(applyValue(s, updatesValue(u))[0]).Code
+}
+
+// rarelyFrozen is a store on a disk, with the feature on, that freezes when a test says so.
+func rarelyFrozen(d *simdisk.Mem) *Store {
+	s := onDisk(d, Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40})
+	applyValue(s, updatesValue(enableRevisions))
+	return s
+}
+
+// withRevised puts updates of the revised key space between the values of a log. The first of them come
+// before the feature is enabled.
+func withRevised(rng *rand.Rand, plain []core.Value) (log []core.Value) {
+	enableAt := rng.IntN(len(plain) / 3)
+	for i, v := range plain {
+		if log = append(log, v); i == enableAt {
+			log = append(log, updatesValue(enableRevisions))
+		}
+		if rng.IntN(2) == 0 {
+			log = append(log, updatesValue(randomRevised(rng, i), set("ax1", "beside"), randomRevised(rng, i)))
+		}
+	}
+	return log
+}
+
+func randomRevised(rng *rand.Rand, age int) command.Update {
+	key, lease := fmt.Sprintf("ax%d", rng.IntN(9)), int64(1+rng.IntN(3))
+	switch rng.IntN(10) {
+	case 0:
+		return envelope(revised.DeleteRange{Span: revised.Span{Key: key, End: "ax7"}, Previous: true})
+	case 1:
+		return envelope(revised.Compact{Revision: int64(rng.IntN(1 + age/2))})
+	case 2:
+		return envelope(revised.Grant{ID: lease, TTL: 5})
+	case 3:
+		return envelope(revised.Revoke{ID: lease})
+	case 4:
+		ballot := keeper.BallotBytes(core.Ballot{Round: uint64(rng.IntN(age + 1))})
+		return command.Revised{Request: revised.Encode(revised.Tick{Clock: int64(age)}), Ballot: ballot}
+	default:
+		return envelope(revised.Put{Key: key, Value: make([]byte, rng.IntN(5)*rng.IntN(2)*500), Lease: lease * int64(rng.IntN(2))})
+	}
+}
+
+// revisedMilestone is the second map and what the keeper knows of it; zero while the feature is off.
+type revisedMilestone struct {
+	enabled bool
+	totals  tree.Totals
+	leases  [3]revised.Lease
+}
+
+func revisedMilestoneOf(t *testing.T, s *Store, v *View) (m revisedMilestone) {
+	r := v.Revised()
+	if m.enabled = r != nil; !m.enabled {
+		return m
+	}
+	r.Ascend("", "\xff", func(key string, value []byte) bool {
+		d, _ := tree.EntryDigest(nil, key, value)
+		m.totals = tree.Totals{Keys: m.totals.Keys + 1, Sum: m.totals.Sum.Add(d)}
+		return true
+	})
+	require.EqualValues(t, m.totals.Keys, r.Count("", "\xff"))
+	s.keeper.Observe(1)
+	for i := range m.leases {
+		m.leases[i], _ = revised.ReadLease(r, int64(i+1))
+		status, _ := s.keeper.Answer(1, keeper.TimeToLive{ID: int64(i + 1)})
+		require.Equal(t, m.leases[i], status.(keeper.LeaseStatus).Lease)
+	}
+	require.NoError(t, r.Err())
+	return m
+}
+
+// inDigest is what the second map adds to the content digest.
+func (m revisedMilestone) inDigest() []byte {
+	if !m.enabled {
+		return nil
+	}
+	return appendTotals(nil, m.totals)
+}
+
+// The bounds of the ranges cut through cleared prefixes of both memtables.
+func TestSecondMap_ReadsAndCountsLikeAMap(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 8))
+	key := func() string {
+		return string([]byte{7, "ab\xff"[rng.IntN(3)], "ab\xff"[rng.IntN(3)], "ab\xff"[rng.IntN(3)]}[:2+rng.IntN(3)])
+	}
+	s, want := rarelyFrozen(simdisk.NewMem(0)), map[string]bool{}
+	for step := range 2000 {
+		switch k, space := key(), s.revised.use(s.base.p.Load()); rng.IntN(12) {
+		case 0:
+			space.DeletePrefix(k)
+			maps.DeleteFunc(want, func(key string, _ bool) bool { return strings.HasPrefix(key, k) })
+		case 1, 2:
+			space.Delete(k)
+			delete(want, k)
+		default:
+			space.Set(k, []byte(k))
+			want[k] = true
+		}
+		applyValue(s, core.Value{core.KindNoop})
+		if rng.IntN(10) == 0 && !s.Freeze() {
+			settle(s)
+		}
+		from, to := key(), key()+"\x00"
+		if from >= to {
+			continue
+		}
+		inside := slices.DeleteFunc(slices.Sorted(maps.Keys(want)), func(k string) bool { return k < from || k >= to })
+		v := view(s)
+		var got []string
+		v.Revised().Ascend(from, to, func(_ string, value []byte) bool { got = append(got, string(value)); return true })
+		require.True(t, slices.Equal(inside, got), "step %d: %q, not %q", step, got, inside)
+		require.Equal(t, len(inside), v.Revised().Count(from, to), "step %d: from %q to %q", step, from, to)
+		_, found := v.Revised().Get(from)
+		require.Equal(t, want[from], found)
+		v.Release()
+	}
+}
+
+func TestFeature_IsOffUntilEnabledAndKeepsTheKeySpacesApart(t *testing.T) {
+	eachKind(t, func(t *testing.T, create func(Options) *Store) {
+		s, put := create(Options{}), envelope(revised.Put{Key: "k", Value: []byte("v")})
+		require.Equal(t, command.CodeNotSupported, codeAfter(s, put))
+		require.Equal(t, command.CodeBadInput, codeAfter(s, command.EnableFeature{Name: "other"}))
+		before := view(s)
+		for revision := range int64(2) { // enabling it again changes nothing
+			r, err := RevisedResultOf(applyValue(s, updatesValue(enableRevisions, put))[1])
+			require.NoError(t, err)
+			require.Equal(t, 2+revision, r.Revision)
+		}
+		require.Nil(t, before.Revised())
+		require.Empty(t, before.Query(command.ListFeatures{}).Keys)
+		require.Equal(t, []string{"revisions"}, view(s).Query(command.ListFeatures{}).Keys)
+		require.Zero(t, keyCount(view(s)))
+		require.Equal(t, s.Applied(), s.History().Through)
+		applyValue(s, updatesValue(command.DeletePrefix{}))
+		require.Len(t, revised.Query(view(s).Revised(), revised.Range{Span: revised.Span{Key: "k"}}, 1000).Entries, 1)
+		settle(s)
+		require.NoError(t, s.Reset("odd"))
+		require.Nil(t, view(s).Revised())
+	})
+	require.EqualValues(t, 5, command.NeedsVersion(command.UpdateAs{User: "u", Update: enableRevisions}))
+}
+
+func TestAdmit_LetsNoClientSpeakForTheMaster(t *testing.T) {
+	s := New(Options{})
+	for _, u := range []command.Update{
+		envelope(revised.Expire{}), envelope(revised.Renewed{}), envelope(revised.Tick{}), envelope(revised.Grant{Clock: 1}),
+		command.UpdateAs{User: "u", Update: command.Revised{Request: revised.Encode(revised.Put{Key: "k"}), Ballot: "\xff"}},
+		command.Revised{Request: []byte("junk")}, command.EnableFeature{Name: "other"},
+	} {
+		require.Error(t, s.Admit(command.Encode(u)), "%+v", u)
+	}
+	require.NoError(t, s.Admit(command.Encode(envelope(revised.Grant{TTL: 5}))))
+	require.True(t, s.Grows(command.Encode(command.UpdateAs{User: "u", Update: envelope(revised.Put{Key: "k"})})))
+	require.False(t, s.Grows(command.Encode(envelope(revised.Compact{Revision: 2}))))
+}
+
+func TestRevised_ObeysTheRolesOnPrefixes(t *testing.T) {
+	s := New(Options{})
+	as := func(user string, u command.Update) command.Update { return command.UpdateAs{User: user, Update: u} }
+	applyValue(s, updatesValue(as("root", command.AddUser{Name: "root"}), as("root", command.AddUser{Name: "ann"}),
+		as("root", command.GrantRole{User: "ann", Grant: command.Grant{Role: command.RoleWrite, Prefix: "w/"}}),
+		as("root", command.GrantRole{User: "ann", Grant: command.Grant{Role: command.RoleRead, Prefix: "r/"}})))
+	require.Equal(t, command.CodeDenied, codeAfter(s, as("ann", enableRevisions)))
+	require.Nil(t, view(s).Revised())
+	applyValue(s, updatesValue(as("root", enableRevisions), as("root", envelope(revised.Grant{ID: 1})), as("root", envelope(revised.Put{Key: "r/x", Lease: 1}))))
+	for _, c := range []struct {
+		user    string
+		request revised.Request
+		allowed bool
+	}{
+		{"ann", revised.Put{Key: "w/x"}, true},
+		{"ann", revised.Put{Key: "r/x"}, false},
+		{"ann", revised.DeleteRange{Span: revised.Span{Key: "w/", End: "w0"}}, true},
+		{"ann", revised.DeleteRange{Span: revised.Span{Key: "w/", End: "w0\x00"}}, false},
+		{"ann", revised.DeleteRange{Span: revised.Span{Key: "w/", End: revised.NoEnd}}, false},
+		{"ann", revised.DeleteRange{Span: revised.Span{Key: "r/", End: "r0"}}, false},
+		{"ann", revised.Range{Span: revised.Span{Key: "r/", End: "r0"}}, true},
+		{"ann", revised.Txn{If: []revised.Compare{{Span: revised.Span{Key: "x"}, Field: revised.FieldVersion}}}, false},
+		{"ann", revised.Txn{Else: []revised.Request{revised.Put{Key: "r/x"}}}, false},
+		{"ann", revised.Revoke{ID: 1}, false},
+		{"ann", revised.Compact{Revision: 2}, false},
+		{"ann", revised.Grant{}, true},
+		{"eve", revised.Grant{}, false},
+		{"root", revised.Compact{Revision: 2}, true},
+	} {
+		require.Equal(t, c.allowed, view(s).CheckRevised(c.user, c.request) == nil, "%+v", c)
+		require.Equal(t, map[bool]command.Code{false: command.CodeDenied}[c.allowed], codeAfter(s, as(c.user, envelope(c.request))), "%+v", c)
+	}
+}
+
+// An Expire that only its master had accepted may be chosen behind the barriers of later ones.
+func TestRevised_AnEarlierMastersUpdateIsVoid(t *testing.T) {
+	s := New(Options{})
+	applyValue(s, updatesValue(enableRevisions, envelope(revised.Grant{ID: 1})))
+	earlier, later := core.Ballot{Round: 255, Member: 3}, core.Ballot{Round: 256, Member: 1}
+	expire := func(b core.Ballot) command.Update {
+		return command.Revised{Request: revised.Encode(revised.Expire{Leases: []revised.LeaseRef{{ID: 1, Serial: 1}}}), Ballot: keeper.BallotBytes(b)}
+	}
+	applyValue(s, core.BarrierValue(later))
+	applyValue(s, core.BarrierValue(earlier)) // it may be late as well
+	require.Equal(t, command.CodeNotMaster, codeAfter(s, expire(earlier)))
+	_, err := revised.ReadLease(view(s).Revised(), 1)
+	require.NoError(t, err)
+	require.Equal(t, command.CodeOK, codeAfter(s, expire(later)))
+	_, err = revised.ReadLease(view(s).Revised(), 1)
+	require.ErrorIs(t, err, revised.ErrLeaseNotFound)
+}
+
+func TestRevised_OneInstanceHasBoundedWritesAndResults(t *testing.T) {
+	s := New(Options{})
+	applyValue(s, updatesValue(enableRevisions, envelope(revised.Put{Key: "k", Value: make([]byte, revised.MaxValueBytes)})))
+	again := envelope(revised.Put{Key: "k", IgnoreValue: true, Previous: true})
+	counts := map[command.Code]int{}
+	for _, result := range applyValue(s, updatesValue(slices.Repeat([]command.Update{again}, 100)...)) {
+		counts[ResultOf(result).Code]++
+	}
+	require.Equal(t, map[command.Code]int{command.CodeOK: 7, command.CodeUnknownFailure: 9, command.CodeMaxConnections: 84}, counts)
+	require.Equal(t, command.CodeOK, codeAfter(s, again))
+}
+
+func putMany(s *Store, round, size int) {
+	var puts []command.Update
+	for i := range 400 {
+		puts = append(puts, envelope(revised.Put{Key: fmt.Sprintf("%04d%d", i, round), Value: make([]byte, size)}))
+	}
+	applyValue(s, updatesValue(puts...))
+}
+
+func TestNeed_BoundsWhatTheSecondMapAdds(t *testing.T) {
+	d := simdisk.NewMem(0)
+	s := rarelyFrozen(d)
+	for round := range 3 {
+		before := d.Used()
+		putMany(s, round%2, 1290) // each takes a page of its own
+		need := s.Need()
+		require.True(t, s.Freeze())
+		require.GreaterOrEqual(t, s.Need(), need)
+		settle(s)
+		require.LessOrEqual(t, d.Used()-before, need, "round %d", round)
+		require.Greater(t, need, int64(needFixed+400*pageBytes))
+	}
+}
+
+// With any page damaged a store refuses to open, or each read and update is right or fails.
+func TestRevised_DamageIsNeverServedOrBuiltOn(t *testing.T) {
+	d := simdisk.NewMem(0)
+	s := rarelyFrozen(d)
+	applyValue(s, updatesValue(envelope(revised.Grant{ID: 1})))
+	putMany(s, 0, 100)
+	for s.Freeze() {
+		settle(s)
+	}
+	all := revised.Span{Key: "0", End: "1"}
+	want, pages := revised.Query(view(s).Revised(), revised.Range{Span: all}, 1<<20), s.Stats().Tree.Pages
+	refused, stopped := 0, 0
+	for page := range int64(pages) {
+		damaged := d.Clone()
+		require.NoError(t, damaged.Flip("node.db", page*tree.PageSize+50, 1))
+		s, err := Open(Options{Disk: damaged, Path: "node.db"})
+		if err != nil {
+			require.ErrorIs(t, err, tree.ErrDamaged)
+			refused++
+			continue
+		}
+		got := revised.Query(view(s).Revised(), revised.Range{Span: all}, 1<<20)
+		_, err = s.Apply(s.Applied()+1, updatesValue(envelope(revised.DeleteRange{Span: all})), false)
+		if got.Refusal == 0 {
+			require.Equal(t, want, got)
+			continue
+		}
+		require.Equal(t, revised.ErrUnreadable, got.Refusal)
+		require.ErrorIs(t, err, tree.ErrDamaged, "page %d", page)
+		require.EqualValues(t, 2, s.Stats().FailedReads)
+		stopped++
+	}
+	require.NotZero(t, refused)
+	require.NotZero(t, stopped)
+}
+
+func TestImport_RefusesASnapshotWithoutAllOfTheSecondTree(t *testing.T) {
+	from := rarelyFrozen(simdisk.NewMem(0))
+	applySets(from, "plain")
+	putMany(from, 0, 10)
+	from.Freeze()
+	settle(from)
+	export := from.Export()
+	manifest, err := WithoutUsers(export.Manifest())
+	require.NoError(t, err)
+	require.Equal(t, export.Manifest(), manifest, "a backup has both trees")
+	in, err := onDisk(simdisk.NewMem(0), Options{}).Import(manifest)
+	require.NoError(t, err)
+	stray := appendEntry(make([]byte, chunkHeader), []byte("\x02key"), nil)
+	finishChunk(stray, 1)
+	require.ErrorIs(t, in.Add(stray), errChunk)
+	chunk, _, done, err := export.Read(nil, true, 1000)
+	require.NoError(t, err)
+	require.False(t, done)
+	require.NoError(t, in.Add(chunk))
+	require.ErrorIs(t, in.Finish(), core.ErrSnapshot)
+}
