@@ -142,6 +142,28 @@ func TestLease_AKeepAliveWaitsForTheExpireThatIsUnderWay(t *testing.T) {
 	require.True(t, c.consult(keeper.KeepAlive{ID: 1}).Found, "the same ID is another lease")
 }
 
+// The others have accepted an Expire when its master is cut off. The next one knows so only at its barrier.
+func TestLease_IsNotRenewedWithoutTheReadLease(t *testing.T) {
+	c := newRevisedCluster(t, keeper.Retention{})
+	c.revise(revised.Grant{ID: 1, TTL: 2})
+	c.consult(keeper.KeepAlive{ID: 1})
+	clear(c.answers)
+	old := c.master()
+	last := old.Reads().Freshness().Last
+	c.until("an Expire", func() bool { return old.Reads().Freshness().Last > last })
+	old.cutOff = true
+	c.until("the end of the lease", func() bool {
+		for _, n := range c.nodes {
+			n.ask(keeper.KeepAlive{ID: 1})
+		}
+		return c.counters().Leases == 0
+	})
+	for _, a := range c.answers {
+		status, _ := a.Result.(keeper.LeaseStatus)
+		require.False(t, status.Found)
+	}
+}
+
 // V5 and V6. Clients ask any node, at intervals near the length of their leases, while nodes are cut off and paused.
 func TestLease_NeverEndsWithinItsLengthAfterAKeepAlive(t *testing.T) {
 	answered, ended := 0, 0

@@ -167,7 +167,7 @@ func (b *bug) play(ctx context.Context, plant string) (fired []string, err error
 		return fired, nil
 	}
 	if args[0] == "test" {
-		return failedTests(ctx, args[1], plant), nil
+		return failedTests(ctx, args[1], append(args, "core")[2], plant), nil
 	}
 	self, err := os.Executable()
 	if err != nil {
@@ -186,9 +186,9 @@ func (b *bug) play(ctx context.Context, plant string) (fired []string, err error
 	return fired, nil
 }
 
-// failedTests runs a test of package core with a bug planted, and returns "test" if it fails.
-func failedTests(ctx context.Context, name, plant string) []string {
-	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-vet=off", "-tags", "planted", "-overlay", "bin/.planted/overlay.json", "-run", "^"+name+"$", "./core")
+// failedTests runs a test of a package with a bug planted, and returns "test" if it fails.
+func failedTests(ctx context.Context, name, pkg, plant string) []string {
+	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-vet=off", "-tags", "planted", "-overlay", "bin/.planted/overlay.json", "-run", "^"+name+"$", "./"+pkg)
 	cmd.Env = append(os.Environ(), "ARAKOON_PLANT="+plant)
 	if out, _ := cmd.Output(); strings.Contains(string(out), "--- FAIL: "+name) { // a build that fails shows nothing
 		return []string{"test"}

@@ -112,6 +112,19 @@ var (
 	BugLowerEndDecides      = bug("lower-end-decides", "seed 207", "linearizable", "a range is allowed if its lowest key is")
 	BugLastAdminGoes        = bug("last-admin-goes", "seed 46", "linearizable", "the last admin can be removed, or lose its role")
 
+	// The revised key space in the store, and its leases at the master.
+	BugHeaderAlways           = bug("header-always", "test TestFeatureOff_WritesTheBytesOfBefore kvstore", "", "a checkpoint has two trees though the feature is off")
+	BugSnapshotWithoutRevised = bug("snapshot-without-revised", "test TestSnapshot_GoesOnLikeItsSource kvstore", "", "a snapshot has the plain keys only")
+	BugRenewalWithoutLease    = bug("renewal-without-lease", "test TestLease_IsNotRenewedWithoutTheReadLease kvstore", "", "a master answers keep-alives without its read lease")
+	BugRenewalUnlogged        = bug("renewal-unlogged", "test TestLease_NeverEndsWithinItsLengthAfterAKeepAlive kvstore", "", "a new master doesn't learn that a lease was ever renewed")
+	BugRenewalBesideExpire    = bug("renewal-beside-expire", "test TestLease_AKeepAliveWaitsForTheExpireThatIsUnderWay kvstore", "", "a keep-alive is answered while the lease's Expire is under way")
+	BugDeadlineInherited      = bug("deadline-inherited", "test TestLease_NeverEndsWithinItsLengthAfterAKeepAlive kvstore", "", "a new master goes by the deadlines that it had as a follower")
+	BugLateExpireCounts       = bug("late-expire-counts", "test TestRevised_AnEarlierMastersUpdateIsVoid kvstore", "", "an Expire counts behind the barrier of a later master")
+	BugFirstTickCounts        = bug("first-tick-counts", "test TestLease_NeverRenewedIsNotShortenedByANewMaster kvstore", "", "a Tick right after a grant takes a whole second off the lease")
+	BugExpiryLostAtHandOver   = bug("expiry-lost-at-handover", "test TestLease_NeverEndsWithinItsLengthAfterAKeepAlive kvstore", "", "a lease that is overdue when a master begins never ends")
+	BugChangeExtends          = bug("change-extends", "test TestLease_IsWholeAgainAtANewMasterOnlyIfItWasRenewed kvstore", "", "each new master gives a lease that was never renewed its whole length")
+	BugExpireAllAtOnce        = bug("expire-all-at-once", "test TestLease_ManyEndInBoundedStepsAndOtherUpdatesPass kvstore", "", "one Expire deletes any number of keys")
+
 	// User functions.
 	BugCallsBeforeVersion     = bug("calls-before-version", "seed 34", "same-state", "a call enters a log that an older build still executes")
 	BugCallUnchecked          = bug("call-unchecked", "scenario function-rolled-in", "", "a call enters the log though a node in contact lacks its function")
