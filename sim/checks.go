@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/sim/cluster"
 	"github.com/openvstorage/arakoon-go/sim/oracle"
+	"github.com/openvstorage/arakoon-go/sim/revisedclients"
 	"github.com/openvstorage/arakoon-go/sim/rules"
 	"github.com/openvstorage/arakoon-go/sim/trace"
 	"github.com/openvstorage/arakoon-go/sim/watchers"
@@ -19,6 +20,7 @@ type checks struct {
 	w *cluster.World
 	*cluster.Truth
 	watchers *watchers.Crowd
+	revised  *revisedclients.Crowd
 }
 
 // Started implements cluster.Observer.
@@ -251,6 +253,7 @@ func (c *checks) AfterEvent() {
 	}
 	c.w.Watch.Holds(c.Leases.Holder)
 	c.watchers.Act()
+	c.revised.Act()
 }
 
 // Ended reports what the watchers have found.

@@ -24,6 +24,7 @@
 //	cluster    nodes and clients
 //	fault      what strikes them for a while
 //	watchers   clients that follow a prefix
+//	revisedclients  clients of the revised key space
 //	sim        checks that look into a node, and [Run], which puts all of these together
 //	replay     a run in a file; the smallest run that fails in the same way
 //	timeline   what a person wants to see of a run

@@ -5,6 +5,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/cluster"
 	"github.com/openvstorage/arakoon-go/sim/config"
 	"github.com/openvstorage/arakoon-go/sim/fault"
+	"github.com/openvstorage/arakoon-go/sim/revisedclients"
 	"github.com/openvstorage/arakoon-go/sim/watchers"
 )
 
@@ -20,7 +21,7 @@ func New(seed uint64, opts config.Options, d choice.Decider) *cluster.World {
 // NewWorld makes one in which nothing has begun.
 func NewWorld(seed uint64, opts config.Options, d choice.Decider) *cluster.World {
 	return cluster.New(seed, opts, d, &fault.Table, func(w *cluster.World) cluster.Observer {
-		return &checks{w: w, Truth: &w.Truth, watchers: watchers.New(w)}
+		return &checks{w: w, Truth: &w.Truth, watchers: watchers.New(w), revised: revisedclients.New(w)}
 	})
 }
 

@@ -35,6 +35,7 @@ var meanings = []struct{ name, meaning, owners string }{
 	{"after", "behind this key", "client.Span core.Import core.SnapshotChunk core.SnapshotFetch kvstore.snapshotImport"},
 	{"call", "a client's request in flight", "client service"},
 	{"cursor", "iterator over keys", "kvstore tree tree.Root"},
+	{"cursor", "how far a watcher has been told", "revised.Watcher service.watcher"},
 	{"export", "a checkpoint that is read for a peer", "core core.StateMachine kvstore kvstore.Store"},
 	{"frame", "unit on the network", "client.call client.request"},
 	{"from", "first instance of a range", "core.Accept core.Change core.Feed core.Fetch core.PreVote core.Prepare core.Promise core.election replica.feedProgress replica.replay tlog.ReadJob"},

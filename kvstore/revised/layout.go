@@ -41,8 +41,8 @@ func numberAt(key string, fromEnd int) int64 {
 	return int64(binary.BigEndian.Uint64([]byte(key[start : start+numberBytes])))
 }
 
-// after returns the lowest key above all that begin with a prefix of this layout.
-func after(prefix string) string {
+// prefixEnd returns the lowest key above all that begin with a prefix of this layout.
+func prefixEnd(prefix string) string {
 	last := len(prefix) - 1
 	for prefix[last] == 0xff {
 		last--
@@ -83,7 +83,7 @@ func (s Span) bounds(prefix string, spell func(string) string) (from, to string)
 	case "":
 		return from, prefix + spell(s.Key+"\x00")
 	case NoEnd:
-		return from, after(prefix)
+		return from, prefixEnd(prefix)
 	default:
 		return from, prefix + spell(max(s.Key, s.End))
 	}

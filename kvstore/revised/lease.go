@@ -107,7 +107,7 @@ func (s *state) expire(refs []LeaseRef) (ended []Lease) {
 
 func (s *state) keysOfLease(id int64) (keys []string) {
 	prefix := attachedTo(id)
-	s.ascend(prefix, after(prefix), func(key string, _ []byte) bool {
+	s.ascend(prefix, prefixEnd(prefix), func(key string, _ []byte) bool {
 		keys = append(keys, key[len(prefix):])
 		return true
 	})
@@ -128,7 +128,7 @@ func (s *state) getLease(q GetLease) Result {
 }
 
 func (s *state) eachLease(visit func(Lease) bool) {
-	s.ascend(leasePrefix, after(leasePrefix), func(_ string, stored []byte) bool { return visit(s.parseLease(stored)) })
+	s.ascend(leasePrefix, prefixEnd(leasePrefix), func(_ string, stored []byte) bool { return visit(s.parseLease(stored)) })
 }
 
 func (s *state) listLeases() (all []Lease) {

@@ -29,9 +29,9 @@ type candidate struct {
 
 // source gives per key of a span the first version that ended after a revision in one run, or the current one.
 type source struct {
-	run      int64 // 0: the current versions
-	from, to string
-	ready    []candidate
+	run          int64  // 0: the current versions
+	lower, upper string // bounds in the map of what is still to read
+	ready        []candidate
 }
 
 // sourceBatch is how many entries a source reads before it seeks. Seeking passes over the other
@@ -40,7 +40,7 @@ const sourceBatch = 32
 
 // peek returns the next candidate of a source, or nil.
 func (s *state) peek(src *source, revision int64) *candidate {
-	for len(src.ready) == 0 && src.from < src.to {
+	for len(src.ready) == 0 && src.lower < src.upper {
 		s.refill(src, revision)
 	}
 	if len(src.ready) == 0 {
@@ -50,9 +50,9 @@ func (s *state) peek(src *source, revision int64) *candidate {
 }
 
 func (s *state) refill(src *source, revision int64) {
-	from, seen := src.from, 0
-	src.from = src.to
-	s.ascend(from, src.to, func(place string, stored []byte) bool {
+	from, seen := src.lower, 0
+	src.lower = src.upper
+	s.ascend(from, src.upper, func(place string, stored []byte) bool {
 		key, early := place[len(currentPrefix):], false
 		if src.run != 0 {
 			key, early = keyOfEnded(place), numberAt(place, 1) <= revision
@@ -65,7 +65,7 @@ func (s *state) refill(src *source, revision int64) {
 		if seen++; seen < sourceBatch {
 			return true
 		}
-		src.from = max(src.resume(key, early, revision), place+"\x00")
+		src.lower = max(src.resume(key, early, revision), place+"\x00")
 		return false
 	})
 }
@@ -87,10 +87,10 @@ func (s *state) scanPast(span Span, revision int64, visit func(candidate)) {
 	var sources []*source
 	for _, r := range s.runsFrom(revision + 1) {
 		from, to := span.bounds(endedPrefix(r.first), escape)
-		sources = append(sources, &source{run: r.first, from: from, to: to})
+		sources = append(sources, &source{run: r.first, lower: from, upper: to})
 	}
 	from, to := span.bounds(currentPrefix, verbatim)
-	sources = append(sources, &source{from: from, to: to})
+	sources = append(sources, &source{lower: from, upper: to})
 	for c := s.takeLowest(sources, revision); c != nil && s.refusal == 0; c = s.takeLowest(sources, revision) {
 		if c.entry.ModRevision <= revision {
 			visit(*c)

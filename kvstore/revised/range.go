@@ -40,7 +40,7 @@ func (p *page) readPresent() {
 	if !p.query.CountOnly {
 		p.state.scan(p.query.Span, func(e Entry) bool {
 			if p.count++; p.admits(e) {
-				p.add(e)
+				p.collect(e)
 			}
 			return !p.complete()
 		})
@@ -58,7 +58,7 @@ func (p *page) readPast() {
 		if p.needsValues() {
 			c.entry = p.state.load(c.entry.Key, c.place)
 		}
-		p.add(c.entry)
+		p.collect(c.entry)
 	})
 }
 
@@ -76,7 +76,7 @@ func (p *page) admits(e Entry) bool {
 		within(e.CreateRevision, q.MinCreateRevision, q.MaxCreateRevision)
 }
 
-func (p *page) add(e Entry) {
+func (p *page) collect(e Entry) {
 	limit := p.query.Limit
 	if limit > 0 && int64(len(p.entries)) == limit && p.inKeyOrder() {
 		p.more = true

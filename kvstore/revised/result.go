@@ -109,6 +109,7 @@ var errorTexts = [...]string{
 	ErrUnreadable:        "the store can't be read",
 }
 
+// Error implements error.
 func (e Error) Error() string {
 	if e == 0 || int(e) >= len(errorTexts) {
 		return "refusal " + strconv.Itoa(int(e))

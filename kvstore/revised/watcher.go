@@ -105,7 +105,7 @@ func (s *state) eachEvent(r run, cursor int64, enough int, visit func(storedEven
 		return cursor
 	}
 	through = r.last
-	s.ascend(eventKey(r.first, cursor+1, 0), after(eventsPrefix(r.first)), func(key string, stored []byte) bool {
+	s.ascend(eventKey(r.first, cursor+1, 0), prefixEnd(eventsPrefix(r.first)), func(key string, stored []byte) bool {
 		revision := numberAt(key, 2)
 		if enough <= 0 && revision != cursor {
 			through = cursor

@@ -54,6 +54,7 @@ type Request struct {
 	Outcome   outcome
 	Instance  core.Instance
 	result    command.Result
+	Applied   any // what the store gave for an update
 	Reply     command.Answer
 	Refused   string // why it was
 	forBuilds bool   // refused for the builds that nodes have
@@ -408,7 +409,7 @@ func (n *Node) Answer(a *replica.Answer) {
 		n.finish(r, a.View, a.Instance)
 	default:
 		n.W.Checks.Acknowledged(n, a.Instance)
-		r.result = kvstore.ResultOf(a.Result)
+		r.result, r.Applied = kvstore.ResultOf(a.Result), a.Result
 		r.Instance = a.Instance
 		n.checkVersion(r)
 		n.Reply(r, Success)

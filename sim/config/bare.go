@@ -103,6 +103,15 @@ var BareThemes = []theme{
 		o.Fault, o.Power, o.Lost, o.JobCrash, o.Period = choice.Million, choice.Million, 500_000, 50_000, 1
 	}},
 	{"bare members", bareMembers},
+	{"bare revisions", func(o *Options, s *choice.Stream) { // with locks and watchers, in stores that come from checkpoints and snapshots
+		o.calm(choice.Pick(s, FaultRestart, FaultPower, FaultPowerAll), choice.Pick(s, FaultIsolate, FaultIsolateMaster, FaultPauseMaster, FaultDropMaster))
+		o.Lease, o.Leases, o.Ops, o.Revisions = choice.Pick(s, 200*time.Millisecond, time.Second), 6, 5, 2
+		o.Delay, o.Sync, o.Lose = choice.Pick(s, "local", "lan"), choice.Pick(s, "fast", "disk"), choice.Pick(s, 0, 0, 100_000)
+		if s.Below(3) > 0 {
+			o.shortLog()
+		}
+		o.FreezeEntries, o.Vacuum, o.Chunk = choice.Pick(s, 50, 200), choice.Pick(s, 0, 1), choice.Pick(s, 0, 4_000)
+	}},
 }
 
 // bare leaves out even more than plain, and makes what is left small and quick.

@@ -89,6 +89,7 @@ type Options struct {
 	Mixed      int    // per operation: it is a sequence of any steps
 	Users      int    // per operation: it changes or lists users; 0: no client has an identity
 	Bulk       int    // distinct keys of a load beside the clients that nobody reads; 0: none
+	Revisions  int    // writers, lockers and watchers of the revised key space, so many of each; not with Users
 
 	Datacentres int          // nodes are dealt out to so many, in turn; 0: none is named
 	Rule        string       // "majority" or "locality"
@@ -298,6 +299,7 @@ var Fields = append([]field{
 	nameField("think", choice.ThinkLaws, func(o *Options) *string { return &o.Think }),
 	ppmField("client-lose", func(o *Options) *int { return &o.ClientLose }),
 	intField("bulk", 0, 10_000, func(o *Options) *int { return &o.Bulk }),
+	intField("revisions", 0, 16, func(o *Options) *int { return &o.Revisions }),
 	intField("datacentres", 0, 3, func(o *Options) *int { return &o.Datacentres }),
 	nameField("rule", []string{core.RuleMajority.String(), core.RuleLocality.String()}, func(o *Options) *string { return &o.Rule }),
 	seatsField("witnesses", func(o *Options) *core.SeatSet { return &o.Witnesses }),

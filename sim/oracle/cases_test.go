@@ -21,6 +21,9 @@ var cases = map[string][]Case{ // each on its own: order can't matter
 	"one-configuration":    memberCases,
 	"spec-step":            stepCases,
 	"told-once":            watchCases,
+	"revised-answers":      revisedAnswerCases,
+	"revised-events":       revisedEventCases,
+	"fence-holds":          fenceCases,
 	"clean-handover":       handOverCases,
 }
 

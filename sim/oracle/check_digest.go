@@ -3,8 +3,10 @@ package oracle
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore"
 )
 
 // Check same-state: the state after an instance is the same on every node, and what the
@@ -111,8 +113,11 @@ func (d *Digests) chain(i core.Instance) [16]byte {
 // Content returns the digest of the state after an instance.
 func (d *Digests) Content(i core.Instance) [16]byte {
 	c := d.Reference.content(i)
-	b := binary.LittleEndian.AppendUint64(nil, c.entries)
-	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, c.digest.Hi), c.digest.Lo)
-	sum := sha256.Sum256(append(b, c.policy...))
+	sum := sha256.Sum256(slices.Concat(appendTotals(nil, c.entries, c.digest), c.revised, c.policy))
 	return [16]byte(sum[:16])
+}
+
+func appendTotals(b []byte, entries uint64, digest kvstore.Digest) []byte {
+	le := binary.LittleEndian
+	return le.AppendUint64(le.AppendUint64(le.AppendUint64(b, entries), digest.Hi), digest.Lo)
 }

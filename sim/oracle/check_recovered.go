@@ -6,6 +6,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/sim/config"
 )
 
@@ -27,6 +28,7 @@ type contentAt struct {
 	entries uint64
 	digest  kvstore.Digest
 	policy  []byte // users and roles, encoded
+	revised []byte // as scanRevised gives it
 }
 
 // Chain returns the apply chain after instance i, which is chosen.
@@ -60,19 +62,39 @@ func (r *Reference) content(i core.Instance) contentAt {
 	if err != nil {
 		panic(err) // it is in memory
 	}
+	second, _ := scanRevised(v)
 	if r.contents == nil {
 		r.contents = map[core.Instance]contentAt{}
 	}
-	r.contents[i] = contentAt{KeyCount(v), entries, digest, v.Policy().Encode()}
+	r.contents[i] = contentAt{KeyCount(v), entries, digest, v.Policy().Encode(), second}
 	return r.contents[i]
 }
 
-// Scan reads all entries of a state, and their digest.
+// Scan reads all entries of a state, and returns the number and digest of the plain ones.
 func (r *Reference) Scan(v *kvstore.View) (entries uint64, content kvstore.Digest, err error) {
 	if r.hashed == nil {
 		r.hashed = Hashed{}
 	}
+	if _, err := scanRevised(v); err != nil {
+		return 0, content, err
+	}
 	return r.hashed.Scan(v)
+}
+
+// scanRevised returns the number and the digest of all entries of the revised key space's map, history
+// included, as bytes; nil while that is off.
+func scanRevised(v *kvstore.View) ([]byte, error) {
+	r := v.Revised()
+	if r == nil {
+		return nil, nil
+	}
+	var all tree.Totals
+	r.Ascend("", "\xff", func(key string, value []byte) bool {
+		digest, _ := tree.EntryDigest(nil, key, value)
+		all = tree.Totals{Keys: all.Keys + 1, Sum: all.Sum.Add(digest)}
+		return true
+	})
+	return appendTotals(nil, all.Keys, all.Sum), r.Err()
 }
 
 // KeyCount is a view's, -1 if it can't be read.
@@ -118,6 +140,9 @@ func (r *Reference) Matches(what string, got *kvstore.View) *Violation {
 	if err != nil || digest != want.digest || int(entries) != keys {
 		return Violated("same-state", "%s at instance %d holds %d entries of digest %v, the chosen values make %d of %v: %v", what, i, entries, digest,
 			want.keys, want.digest, err)
+	}
+	if second, _ := scanRevised(got); !bytes.Equal(second, want.revised) {
+		return Violated("same-state", "%s at instance %d holds a revised key space of digest %x, the chosen values make %x", what, i, second, want.revised)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/model"
 )
 
@@ -33,10 +34,17 @@ func (s *Submissions) Judge(chosen model.Chosen) *Violation {
 		}
 		for _, u := range updates {
 			d := DigestOf(u)
-			if done[d]++; done[d] > s.may[d] {
+			if done[d]++; done[d] > s.may[d] && !isMastersOwn(u) {
 				return Violated("answer-in-time", "instance %d executes an update for the %d. time, which may be executed %d times: %s", i, done[d], s.may[d], Show(u))
 			}
 		}
 	}
 	return nil
+}
+
+// isMastersOwn reports whether an update is one that a master proposes by its own clock.
+func isMastersOwn(encoded []byte) bool {
+	u, _ := command.Decode(encoded)
+	envelope, _ := u.(command.Revised)
+	return envelope.Ballot != ""
 }
