@@ -149,6 +149,18 @@ tls: ## each mistake of TLS in words; under load, certificates rolled and clear 
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
 	@bin/arakoon-lab tls $(TLSLAB)
 
+.PHONY: etcd-judge etcd-watchers etcd-locks etcd-speed etcd-steady
+etcd-judge: ## the tests of Kubernetes and of etcd against our nodes, beside the real etcd (JUDGE="common traffic" STORES=arakoon RUN=REGEXP)
+	@$(BUILD) -o bin/arakoon ./cmd/arakoon
+	@cmd/arakoon-lab/etcdjudge/run judge $(JUDGE)
+etcd-watchers: ## 200 watchers through etcd's client miss nothing while nodes are killed (TRIAL="-for 1m")
+etcd-locks: ## 20 programs take one lock in turn through etcd's client: one that has lost it can't write
+etcd-speed: ## puts, gets and events per second through gRPC, as ratios to an etcd that syncs
+etcd-steady: ## ten minutes of puts with a compaction every 10 s: the file stops growing
+etcd-watchers etcd-locks etcd-speed etcd-steady:
+	@$(BUILD) -o bin/arakoon ./cmd/arakoon
+	@cmd/arakoon-lab/etcdjudge/run trial $(@:etcd-%=%) $(TRIAL)
+
 .PHONY: pictures
 pictures: ## the status page in Chromium while things go wrong; writes docs/images/status-*.png (PICTURES="--all DIR")
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
@@ -334,6 +346,7 @@ status: ## runs targets and writes their last lines into docs/status.md (WHAT='d
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
 NIGHTLY = "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds simtest test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
+	etcd-judge etcd-watchers etcd-locks etcd-speed etcd-steady \
 	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade functions heal members tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites import client-module package fuzz
 
 .PHONY: ci

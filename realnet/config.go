@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/front"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/handshake"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
@@ -72,16 +73,21 @@ type Config struct {
 	// state.
 	ReadOnly bool
 
+	// Etcd serves etcd's API on the node's EtcdPort; a node with such a port needs it. Quiet watchers there
+	// that ask for it hear of the progress once per EtcdProgressPeriod; 0: every 5 s.
+	Etcd               front.Start
+	EtcdProgressPeriod time.Duration
+
 	TLS       TLS
 	Functions command.Functions // user functions; a name means the same on every node
 	Limits    guard.Limits
 	Log       *slog.Logger // nil: discarded
 
-	// ClientListener, PeerListener and AdminListener are used instead of listening
-	// on the node's own addresses; the Server closes them.
+	// These listeners are used instead of listening on the node's own addresses; the Server closes them.
 	ClientListener net.Listener
 	PeerListener   net.Listener
 	AdminListener  net.Listener
+	EtcdListener   net.Listener // needs an EtcdPort as well
 }
 
 // DefaultStoreCache is how much memory the pages of a store get, in bytes.
@@ -110,7 +116,7 @@ func bySeat(a, b peer.Node) int {
 // anything is.
 func (c *Config) prepare() error {
 	c.Limits.SetDefaults()
-	c.Limits.ReserveDescriptors(c.TLS.ports())
+	c.Limits.ReserveDescriptors(c.tlsPorts())
 	c.LeasePeriod = cmp.Or(c.LeasePeriod, core.DefaultLease)
 	orDefault64(&c.StoreCache, DefaultStoreCache)
 	if c.RetentionBytes < 0 {
@@ -154,10 +160,13 @@ func (c *Config) checkNode(n *peer.Node, self bool) error {
 	if len(n.IPs) == 0 {
 		return fmt.Errorf("realnet: node %q has no ip", n.Name)
 	}
-	for _, p := range []int{n.ClientPort, n.MessagingPort, n.AdminPort} {
+	for _, p := range []int{n.ClientPort, n.MessagingPort, n.AdminPort, n.EtcdPort} {
 		if p < 0 || p > 65535 {
 			return fmt.Errorf("realnet: node %q has port %d", n.Name, p)
 		}
+	}
+	if self && n.EtcdPort != 0 && (c.Etcd == nil || n.Witness || c.ReadOnly) {
+		return fmt.Errorf("realnet: node %q has a port for etcd's clients: that needs Config.Etcd, and a node that is no witness and not read-only", n.Name)
 	}
 	if !self && n.MessagingPort == 0 {
 		return fmt.Errorf("realnet: node %q has no messaging port", n.Name)

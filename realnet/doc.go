@@ -14,6 +14,7 @@
 //
 // The ports share package guard (limits, connection slots, warnings, the audit) and package meter
 // (histograms). Under TLS package tlsport stands in front of each, and tells it the caller's identity.
+// A fourth port, for etcd's clients, is optional: the program hands package etcd in through package front.
 //
 // # The way of a write
 //
@@ -52,6 +53,7 @@
 //	protection, protectionlog     TLS on the ports; what the node says of certificates and users
 //	mailbox, loop, workers        the way of every input
 //	backend, orders, backup       what packages service and admin ask of the node
+//	etcd                          what package etcd asks of it
 //	disks, splitdisk, resources   directories, disk space and memory
 //	lag, hanging, jobmeter        how a slow node or a slow job is noticed
 //	planted                       switches for planted bugs, in test builds only

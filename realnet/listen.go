@@ -9,7 +9,7 @@ import (
 
 // listeners are the open ports of a node.
 type listeners struct {
-	client, peer, admin []net.Listener
+	client, peer, admin, etcd []net.Listener
 }
 
 // listen opens the node's ports, or takes the listeners that the Config brings.
@@ -25,6 +25,7 @@ func (s *Server) listen() (*listeners, error) {
 		{"client", s.cfg.ClientListener, n.ListenAddresses(n.ClientPort), &ls.client},
 		{"messaging", s.cfg.PeerListener, n.ListenAddresses(n.MessagingPort), &ls.peer},
 		{"admin", s.cfg.AdminListener, n.AdminListenAddresses(), &ls.admin},
+		{"etcd", s.cfg.EtcdListener, n.EtcdListenAddresses(), &ls.etcd},
 	} {
 		if port.given != nil {
 			*port.to = []net.Listener{port.given}
@@ -44,7 +45,7 @@ func (s *Server) listen() (*listeners, error) {
 
 // close gives the ports back.
 func (ls *listeners) close() {
-	for _, group := range [][]net.Listener{ls.client, ls.peer, ls.admin} {
+	for _, group := range [][]net.Listener{ls.client, ls.peer, ls.admin, ls.etcd} {
 		for _, l := range group {
 			_ = l.Close()
 		}

@@ -29,10 +29,13 @@ type TLS struct {
 // ErrCertificate is in the error of a start whose certificate, key or CA can't be read.
 var ErrCertificate = errors.New("the files for TLS can't be used")
 
-// ports is how many ports speak TLS, at most.
-func (t *TLS) ports() int {
-	if t.Paths.Cert == "" {
+// tlsPorts is how many ports speak TLS, at most.
+func (c *Config) tlsPorts() int {
+	if c.TLS.Paths.Cert == "" {
 		return 0
+	}
+	if n := c.Nodes.Find(c.Name); n != nil && n.EtcdPort != 0 {
+		return 4
 	}
 	return 3
 }
@@ -85,6 +88,9 @@ func (p *protection) wrap(ls *listeners) {
 	wrap(ls.admin, tlsport.Config{Name: "admin", Protocol: t.Protocol.Modern(), Mutual: t.ValidateAdmin, ClearText: !t.Admin, Refusal: admin.TLSRefusal()})
 	if t.Service {
 		wrap(ls.client, tlsport.Config{Name: "client", Protocol: t.Protocol, Mutual: t.ValidateService, Refusal: service.TLSRefusal()})
+	}
+	if t.Service && len(ls.etcd) > 0 {
+		wrap(ls.etcd, tlsport.Config{Name: "etcd", Protocol: t.Protocol.Modern(), Mutual: t.ValidateService, NextProtocols: []string{"h2"}})
 	}
 }
 
@@ -174,7 +180,7 @@ func (p *protection) describe(open bool) client.Protection {
 	if st := p.certificate.Load(); st != nil {
 		d.Certificate, d.Warnings = &st.Certificate, append(d.Warnings, st.problems...)
 	}
-	for _, name := range []string{"client", "messaging", "admin"} {
+	for _, name := range []string{"client", "messaging", "admin", "etcd"} {
 		if port := p.ports[name]; port != nil && p.cfg.TLS.Optional && (name != "admin" || p.cfg.TLS.Admin) {
 			d.ClearText = appendClearText(d.ClearText, name, port.Stats())
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/front"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/machine"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
@@ -34,6 +35,7 @@ type Server struct {
 	peers   *peer.Transport
 	service *service.Service
 	admin   *admin.Server // listens only if the node has an admin port
+	etcd    front.Port    // nil: the node has no port for etcd's clients
 
 	protection *protection
 
@@ -201,6 +203,7 @@ func (s *Server) startServices(ls *listeners) {
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, Audit: audit}, s, s.peers, s.service)
 	s.loop.flushed = s.service.Published
 	s.service.Start()
+	s.startEtcd(ls.etcd)
 	if len(ls.admin) > 0 {
 		s.admin.Start(ls.admin[0])
 	}
@@ -214,6 +217,9 @@ func (s *Server) finish(cause error) {
 	}
 	s.peers.Close() // nothing may be said any more
 	s.service.Close()
+	if s.etcd != nil {
+		s.etcd.Close()
+	}
 	s.admin.Close()
 	s.workers.stop()
 	s.loop.finishLastJobs()

@@ -20,6 +20,9 @@ type ownRule struct {
 // simtest is the third host. It is the one place below sim that has goroutines and meets realnet.
 const simtest = "sim/simtest"
 
+// etcdFront is the one package that links gRPC.
+const etcdFront = "realnet/etcd"
+
 // ownRules is the house.
 var ownRules = []ownRule{
 	{"core/le", nil, "a byte reader knows no format"},
@@ -74,6 +77,8 @@ var ownRules = []ownRule{
 	{"realnet/peer", []string{"core", "core/frame", "realnet/address", "realnet/certs", "realnet/guard", "realnet/handshake", "realnet/route", "realnet/tlsport"}, "the transport carries envelopes, and knows neither replica nor store"},
 	{"realnet/service", []string{"core", "core/connorder", "core/replica", "kvstore", "kvstore/access", "kvstore/command", "realnet/certs", "realnet/client", "realnet/guard", "realnet/meter", "realnet/tlsport", "realnet/wire", "kvstore/history", "kvstore/watch"}, "the client port knows its node by an interface, and no other port"},
 	{"realnet/admin", []string{"core", "core/replica", "kvstore", "kvstore/access", "kvstore/command", "kvstore/tree", "realnet/address", "realnet/certs", "realnet/client", "realnet/guard", "realnet/meter", "realnet/peer", "realnet/service", "realnet/tlsport", "realnet/wire", "kvstore/watch"}, "the admin port reads the other ports, and knows its node by an interface"},
+	{"realnet/front", []string{"core", "core/replica", "kvstore", "kvstore/access", "realnet/certs", "realnet/guard"}, "a border has no code of either side"},
+	{etcdFront, []string{"core", "core/replica", "kvstore", "kvstore/access", "kvstore/command", "kvstore/keeper", "kvstore/revised", "realnet/front", "realnet/guard", "realnet/tlsport"}, "the port of etcd's clients knows its node by an interface, and no other port"},
 	{"realnet", []string{"core", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/access", "kvstore/tree", "kvstore/command", "kvstore/history"}, "host 2 runs production code, never the other host; it makes the cache of the store's pages"},
 	{"cmd", []string{"core", "docs", "kvstore", "model", "sim", "realnet"}, "commands put everything together"},
 }
@@ -92,6 +97,9 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{"realnet", "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"realnet/admin", "github.com/prometheus/client_golang", "the metrics page"},
 	{"realnet", "golang.org/x/sync/singleflight", "a page that is asked for often is made once"},
+	{etcdFront, "go.etcd.io/etcd/api", "etcd's messages and the texts of its errors"},
+	{etcdFront, "google.golang.org/grpc", "what etcd's clients speak"},
+	{etcdFront, "google.golang.org/protobuf", "the encoding of etcd's messages"},
 	{"cmd", "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"cmd", "github.com/spf13/cobra", "the verbs of the command line"},
 	{"cmd", "github.com/spf13/pflag", "the flags of the verbs"},
@@ -142,6 +150,9 @@ func (s *source) checkOwnImport(p token.Pos, used string) []finding {
 	dir := s.Dir()
 	if below(used, "cmd") && !below(dir, "cmd") {
 		return s.at(p, "imports", "%s imports %s: nobody imports cmd", dir, used)
+	}
+	if used == etcdFront && dir != etcdFront && dir != "cmd/arakoon/cli" {
+		return s.at(p, "imports", "%s imports %s: only cmd/arakoon/cli does, so that nothing else links gRPC", dir, used)
 	}
 	if below(used, simtest) && !below(dir, simtest) {
 		return s.at(p, "imports", "%s imports %s: only its examples do", dir, used)

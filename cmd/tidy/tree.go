@@ -69,6 +69,9 @@ func (s *source) allowed(line int, rule string) bool {
 // skippedDirs hold nothing that we wrote by hand.
 var skippedDirs = map[string]bool{".git": true, "bin": true, "testdata": true, "demo-data": true, "sim-out": true}
 
+// etcdJudge is a module of its own, which has the names and the imports of other projects' tests.
+const etcdJudge = "etcdjudge"
+
 // loadTree reads all text files below root and parses the Go files.
 func loadTree(root string) ([]*source, error) {
 	var tree []*source
@@ -77,7 +80,7 @@ func loadTree(root string) ([]*source, error) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && name != root && skippedDirs[d.Name()]:
+		case d.IsDir() && name != root && (skippedDirs[d.Name()] || d.Name() == etcdJudge):
 			return filepath.SkipDir
 		case d.IsDir() || !isText(name):
 			return nil

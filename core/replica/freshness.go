@@ -11,6 +11,7 @@ import (
 type Freshness struct {
 	Cluster core.Incarnation
 	Applied core.Instance // published
+	Commit  core.Instance // chosen; while this node holds the lease, no node has applied more
 	Last    core.Instance // accepted; on a master, no higher instance is chosen
 	// Until is when the node no longer counts as following the cluster, unless it hears a master meanwhile
 	// and applies what that has got chosen. It is 0 while the state may not be read.
@@ -51,7 +52,7 @@ func (f *freshness) observe(n *core.Node, applied core.Instance) {
 // watchers of the other nodes need not move because the master has died.
 func (r *Replica) publishFreshness() {
 	r.freshness.observe(r.node, r.applier.applied)
-	f := Freshness{Cluster: r.node.Cluster(), Applied: r.applier.applied, Last: r.node.Last(), Doubts: r.counts.doubts, LeasePeriod: r.cfg.Core.LeasePeriod}
+	f := Freshness{Cluster: r.node.Cluster(), Applied: r.applier.applied, Commit: r.node.Commit(), Last: r.node.Last(), Doubts: r.counts.doubts, LeasePeriod: r.cfg.Core.LeasePeriod}
 	if until := r.freshness.until; until > 0 && r.readable() {
 		f.Until = max(until, until.Add(f.LeasePeriod/2))
 	}

@@ -48,8 +48,10 @@ type Node struct {
 	IPs             []string
 	ClientPort      int
 	MessagingPort   int
-	AdminPort       int    // 0: no admin listener
-	AdminIP         string // "": 127.0.0.1
+	AdminPort       int           // 0: no admin listener
+	AdminIP         string        // "": 127.0.0.1
+	EtcdPort        int           // 0: no listener for etcd's clients
+	EtcdProgress    time.Duration // 0: the server's default
 	Home            string
 	TLogDir         string // never empty
 	TLXDir          string // of compressed segments; never empty

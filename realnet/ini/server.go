@@ -127,6 +127,7 @@ func (l *loader) address(n *Node, s *Section) {
 	n.ClientPort = l.port(s, "client_port")
 	n.AdminPort = int(l.int(s, "admin_port", 1, 65535))
 	n.AdminIP = l.string(s, "admin_ip")
+	n.EtcdPort = int(l.int(s, "etcd_port", 1, 65535))
 }
 
 // incarnation is what core.Incarnation's String prints.
@@ -147,6 +148,7 @@ func (l *loader) node(n *Node, global *Section) {
 	s := l.file.Section(n.Name)
 	l.address(n, s)
 	n.MessagingPort = l.port(s, "messaging_port")
+	n.EtcdProgress = time.Duration(l.int(s, "etcd_progress_ms", 100, 3_600_000)) * time.Millisecond
 	n.Datacentre = l.string(s, "datacentre")
 	if n.Home = l.string(s, "home"); n.Home == "" {
 		l.missing(s, "home")
@@ -230,6 +232,7 @@ func (l *loader) checkAddresses(cfg *Config) {
 		for _, ip := range n.IPs {
 			claim(n, ip, "client_port", n.ClientPort)
 			claim(n, ip, "messaging_port", n.MessagingPort)
+			claim(n, ip, "etcd_port", n.EtcdPort)
 		}
 		claim(n, n.AdminHost(), "admin_port", n.AdminPort)
 	}

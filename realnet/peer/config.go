@@ -49,6 +49,7 @@ type Node struct {
 	MessagingPort int      // 0: any free port (this node only)
 	AdminPort     int      // 0: no admin listener
 	AdminIP       string   // empty: 127.0.0.1
+	EtcdPort      int      // 0: no listener for etcd's clients
 	Datacentre    string
 	Learner       bool // is none of the founding voters
 	Witness       bool // votes and keeps the log, serves no data
@@ -102,6 +103,14 @@ func (n *Node) ListenAddresses(port int) []string {
 func listensEverywhere(host string) bool {
 	_, err := netip.ParseAddr(host)
 	return err != nil && host != "localhost"
+}
+
+// EtcdListenAddresses returns where the node listens for etcd's clients, if it does.
+func (n *Node) EtcdListenAddresses() []string {
+	if n.EtcdPort == 0 {
+		return nil
+	}
+	return n.ListenAddresses(n.EtcdPort)
 }
 
 // AdminListenAddresses returns where the admin port listens, if there is one. Under one of the node's

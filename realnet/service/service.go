@@ -107,6 +107,9 @@ func (v *Service) Start() {
 	}
 }
 
+// Admission returns the connection slots of all clients, once the Service has started.
+func (v *Service) Admission() *guard.Admission { return v.slots }
+
 // Close ends all connections and waits for their goroutines. It comes after the
 // loop has ended, so nobody waits for an answer that could still come.
 func (v *Service) Close() {

@@ -62,6 +62,7 @@ func (p *Port) shakeHands(s *socket) *Conn {
 func (p *Port) serverConfig(b *certs.Bundle, conn *Conn) *tls.Config {
 	c := p.cfg.Protocol.Config()
 	c.Certificates, c.ClientCAs, c.ClientAuth = []tls.Certificate{*b.Certificate}, b.Pool, tls.RequestClientCert
+	c.NextProtos = p.cfg.NextProtocols
 	if p.cfg.Mutual {
 		c.ClientAuth = tls.RequireAnyClientCert
 	}

@@ -22,9 +22,11 @@ type Config struct {
 	ClearText bool   // connections without TLS are let in too
 	Optional  bool   // the same, but only for a while: the log tells of them
 	Refusal   []byte // the answer to those if they aren't, in the port's own protocol
-	Turns     Turns  // shared by all ports of a node
-	Limits    guard.Limits
-	Log       *slog.Logger
+	// NextProtocols are offered by ALPN. gRPC's clients insist on "h2".
+	NextProtocols []string
+	Turns         Turns // shared by all ports of a node
+	Limits        guard.Limits
+	Log           *slog.Logger
 }
 
 // Port is the TLS of one port, which may listen on several addresses.

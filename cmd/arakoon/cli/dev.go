@@ -50,6 +50,7 @@ what went wrong.`,
 	c.Flags().StringVar(&o.dir, "dir", "", "folder of the data (default: arakoon-dev in the folder for temporary files; with --once a new one that is removed)")
 	c.Flags().DurationVar(&o.lease, "lease", 2*time.Second, "lease period of a new cluster")
 	c.Flags().BoolVar(&o.clearText, "clear-text", false, "a new cluster speaks no TLS, for clients that can't")
+	c.Flags().BoolVar(&o.etcd, "etcd", false, "a new cluster speaks etcd's API too")
 	return c
 }
 
@@ -58,6 +59,7 @@ type devOptions struct {
 	dir       string
 	lease     time.Duration
 	clearText bool
+	etcd      bool
 }
 
 // openCluster prepares a cluster of processes of this same binary, none of which runs.
@@ -66,7 +68,7 @@ func openCluster(o devOptions) (*cluster.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := cluster.Open(cluster.Options{Dir: o.dir, Lease: o.lease, TLS: !o.clearText, PlainAdmin: true, Binary: self, Env: []string{selfEnv}})
+	c, err := cluster.Open(cluster.Options{Dir: o.dir, Lease: o.lease, TLS: !o.clearText, PlainAdmin: true, Etcd: o.etcd, Binary: self, Env: []string{selfEnv}})
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +128,12 @@ func (a *app) dev(ctx context.Context, o devOptions) (err error) {
 	if err != nil {
 		return errors.Join(err, errors.New(nodeLogs(c)))
 	}
+	etcdUsage, err := c.OpenToEtcd(wait)
+	if err != nil {
+		return err
+	}
 	a.printUsage(c, master, time.Since(start))
+	fmt.Fprint(a.stderr, etcdUsage)
 	a.watch(ctx, c, master)
 	return nil
 }

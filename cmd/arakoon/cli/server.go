@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/docs"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/etcd"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
@@ -160,6 +161,7 @@ func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodeLog) (r
 		CheckpointEntries: cfg.CheckpointEntries, CheckpointBytes: cfg.CheckpointBytes, CheckpointPeriod: cfg.CheckpointPeriod,
 		HistoryAge: cfg.HistoryAge, HistoryBytes: cfg.HistoryBytes,
 		RetentionBytes: cfg.RetentionBytes, RetentionEntries: cfg.RetentionEntries, NoCompression: n.NoCompression,
+		Etcd: etcd.Start, EtcdProgressPeriod: n.EtcdProgress,
 	}
 	if t := &cfg.TLS; n.TLSCert != "" {
 		c.TLS = realnet.TLS{Paths: certs.Paths{CA: t.CA, Cert: n.TLSCert, Key: n.TLSKey}, Protocol: t.Protocol, Optional: t.Optional,
@@ -181,7 +183,7 @@ func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodeLog) (r
 	for i := range cfg.Nodes {
 		m := &cfg.Nodes[i]
 		c.Nodes = append(c.Nodes, peer.Node{Name: m.Name, IPs: m.IPs, ClientPort: m.ClientPort, MessagingPort: m.MessagingPort,
-			AdminPort: m.AdminPort, AdminIP: m.AdminIP, Datacentre: m.Datacentre, Learner: m.Learner, Witness: m.Witness})
+			AdminPort: m.AdminPort, AdminIP: m.AdminIP, EtcdPort: m.EtcdPort, Datacentre: m.Datacentre, Learner: m.Learner, Witness: m.Witness})
 	}
 	return c, nil
 }

@@ -34,6 +34,8 @@ type Options struct {
 	// TLS locks a new cluster as "arakoon tls init" does; so does the environment variable TLSEnv, if it
 	// isn't empty. PlainAdmin lets its admin ports speak plain HTTP too.
 	TLS, PlainAdmin bool
+	// Etcd gives each node of a new cluster a port for etcd's clients.
+	Etcd bool
 	// ClearText leaves a new cluster without TLS, whatever TLSEnv says.
 	ClearText bool
 	// Tiny adds TinySettings to a new cluster; so does the environment variable

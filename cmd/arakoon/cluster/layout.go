@@ -89,7 +89,7 @@ func writeConfig(opts Options, path string) error {
 	if err := os.MkdirAll(opts.Dir, 0o755); err != nil {
 		return err
 	}
-	ports, err := FreePorts(3 * opts.Nodes)
+	ports, err := FreePorts(4 * opts.Nodes)
 	if err != nil {
 		return err
 	}
@@ -103,6 +103,9 @@ func writeConfig(opts Options, path string) error {
 			datacentre = opts.Datacentres[i]
 		}
 		sections.WriteString(nodeSection(opts, name, datacentre, ports[3*i:]))
+		if opts.Etcd {
+			fmt.Fprintf(&sections, "etcd_port = %d\n", ports[3*opts.Nodes+i])
+		}
 	}
 	text := fmt.Sprintf("[global]\ncluster = %s\ncluster_id = %s\nlease_period_ms = %d\n%s%s",
 		strings.Join(names, ", "), clusterID(opts.Dir), opts.Lease.Milliseconds(), section(opts.Settings, ini.PlaceGlobal), sections.String())

@@ -1,0 +1,143 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"hash/crc32"
+	"hash/fnv"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	health "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/realnet/front"
+)
+
+// etcdVersion is the release whose behaviour this port has. Kubernetes and others choose features by it.
+const etcdVersion = "3.7.0"
+
+// numberOf returns the number by which etcd's clients know a node or a cluster of that name; 0 for none.
+func numberOf(name string) uint64 {
+	if name == "" {
+		return 0
+	}
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(name)) // can't fail
+	return h.Sum64()
+}
+
+// header begins an answer. Its term is the round of the ballot that the node has promised, which never falls.
+func (s *Server) header(revision int64) *pb.ResponseHeader {
+	return &pb.ResponseHeader{ClusterId: s.clusterID, MemberId: s.memberID, Revision: revision, RaftTerm: s.node.Status().Promised.Round}
+}
+
+// localHeader is the header of an answer that reads no key, and must come whatever state the node has.
+func (s *Server) localHeader(ctx context.Context) *pb.ResponseHeader {
+	counters, _ := s.counters(ctx) // then the revision is 0
+	return s.header(counters.Revision)
+}
+
+// member returns the named member; the zero Member if there is none.
+func (s *Server) member(name string) front.Member {
+	all := s.node.FrontMembers()
+	if i := slices.IndexFunc(all, func(m front.Member) bool { return m.Name == name }); i >= 0 {
+		return all[i]
+	}
+	return front.Member{}
+}
+
+// Status describes this node.
+func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
+	counters, err := s.counters(ctx)
+	st, store := s.node.Status(), s.node.StoreStats()
+	response := &pb.StatusResponse{Header: s.header(counters.Revision), Version: etcdVersion, StorageVersion: etcdVersion, Leader: numberOf(st.Master),
+		RaftIndex: uint64(st.Commit), RaftAppliedIndex: uint64(st.Applied), RaftTerm: st.Promised.Round, IsLearner: !st.Voter,
+		DbSize: max(store.Tree.FileBytes, int64(store.Bytes())), DbSizeInUse: int64(store.Bytes()), DowngradeInfo: &pb.DowngradeInfo{}}
+	response.DbSizeQuota = response.DbSize + int64(st.DiskFree)
+	if err != nil {
+		response.Errors = append(response.Errors, status.Convert(statusOf(err)).Message())
+	}
+	if st.Waiting != "" {
+		response.Errors = append(response.Errors, st.Waiting)
+	}
+	return response, nil
+}
+
+// Check is gRPC's own question about health: whether this node follows a master, or is one.
+func (s *Server) Check(context.Context, *health.HealthCheckRequest) (*health.HealthCheckResponse, error) {
+	if s.followsMaster() {
+		return &health.HealthCheckResponse{Status: health.HealthCheckResponse_SERVING}, nil
+	}
+	return &health.HealthCheckResponse{Status: health.HealthCheckResponse_NOT_SERVING}, nil
+}
+
+// MemberList lists voters and learners.
+func (s *Server) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
+	if r.Linearizable {
+		view, err := s.view(ctx, false)
+		if err != nil {
+			return nil, err
+		}
+		view.Release()
+	}
+	scheme := "http://"
+	if s.cfg.Encrypted {
+		scheme = "https://"
+	}
+	return &pb.MemberListResponse{Header: s.localHeader(ctx), Members: each(s.node.FrontMembers(), func(m front.Member) *pb.Member {
+		return &pb.Member{ID: numberOf(m.Name), Name: m.Name, IsLearner: !m.Voter,
+			PeerURLs:   each(m.Messaging, func(address string) string { return "arakoon://" + address }),
+			ClientURLs: each(m.Front, func(address string) string { return scheme + address })}
+	})}, nil
+}
+
+var errNoAlarms = status.Error(codes.Unimplemented, "arakoon: an alarm shows the state of a disk, and can't be raised")
+
+// Alarm shows NOSPACE for as long as this node refuses growth. There is nothing to disarm.
+func (s *Server) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
+	if r.Action == pb.AlarmRequest_ACTIVATE {
+		return nil, errNoAlarms
+	}
+	response := &pb.AlarmResponse{Header: s.localHeader(ctx)}
+	if st := s.node.Status(); r.Action == pb.AlarmRequest_GET && r.Alarm != pb.AlarmType_CORRUPT && (st.DiskLow || st.DiskFull) {
+		response.Alarms = []*pb.AlarmMember{{MemberID: s.memberID, Alarm: pb.AlarmType_NOSPACE}}
+	}
+	return response, nil
+}
+
+// Defragment has nothing to do: the store's file shrinks by itself.
+func (s *Server) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
+	return &pb.DefragmentResponse{Header: s.localHeader(ctx)}, s.node.Policy().Require(callerOf(ctx).user, command.Grant{Role: command.RoleAdmin})
+}
+
+// HashKV returns a checksum of all keys as they were at a revision. Unlike etcd's it leaves history out.
+func (s *Server) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVResponse, error) {
+	response, all := &pb.HashKVResponse{HashRevision: r.Revision}, revised.Range{Span: revised.Span{Key: "\x00", End: revised.NoEnd}, Revision: r.Revision}
+	err := s.eachPage(ctx, all, r.Revision <= 0, func(page revised.Result, _ bool) error {
+		for _, e := range page.Entries {
+			response.Hash = checksum(response.Hash, e)
+		}
+		if response.Header = s.header(page.Revision); r.Revision <= 0 {
+			response.HashRevision = page.Revision
+		}
+		return nil
+	})
+	counters, countersErr := s.counters(ctx)
+	if response.CompactRevision = counters.Compacted; counters.Compacted == 0 {
+		response.CompactRevision = -1
+	}
+	return response, cmp.Or(err, countersErr)
+}
+
+func checksum(sum uint32, e revised.Entry) uint32 {
+	head := []byte(e.Key)
+	for _, n := range []int64{e.CreateRevision, e.ModRevision, e.Version, e.Lease, int64(len(e.Value))} {
+		head = binary.AppendVarint(head, n)
+	}
+	return crc32.Update(crc32.Update(sum, crc32.IEEETable, head), crc32.IEEETable, e.Value)
+}

@@ -1,0 +1,147 @@
+package etcd
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.uber.org/goleak"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+
+	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/authority"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/front"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// cluster is nodes in this process that speak TLS, with revisions enabled.
+type cluster struct {
+	t       *testing.T
+	ctx     context.Context
+	ca      *authority.Authority
+	nodes   []peer.Node
+	servers []*realnet.Server
+	ports   []*Server
+	root    *client.Client // of Arakoon's protocol
+}
+
+func newCluster(t *testing.T, n int, limits guard.Limits) *cluster {
+	ca, err := authority.Create(t.TempDir(), time.Now().Add(time.Hour))
+	require.NoError(t, err)
+	ctx, cancel := context.WithTimeout(context.Background(), 6*nettest.Patience)
+	t.Cleanup(cancel)
+	c, configs, own := &cluster{t: t, ctx: ctx, ca: ca}, []realnet.Config{}, client.Config{Cluster: "ricky", DialTimeout: nettest.Patience}
+	for i := range n {
+		name := fmt.Sprint("n", i)
+		require.NoError(t, ca.Issue(authority.Subject{Name: name, Node: true}))
+		cfg := realnet.Config{ClusterID: "ricky", Name: name, Home: t.TempDir(), LeasePeriod: time.Duration(n) * time.Second, StoreCache: 8 << 20, Limits: limits,
+			PeerListener: nettest.Listen(t, "127.0.0.1:0"), ClientListener: nettest.Listen(t, "127.0.0.1:0"), EtcdListener: nettest.Listen(t, "127.0.0.1:0"),
+			TLS:  realnet.TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(name), Key: ca.KeyPath(name)}, Service: true},
+			Etcd: c.startPort, EtcdProgressPeriod: 100 * time.Millisecond}
+		node := peer.Node{Name: name, IPs: []string{"127.0.0.1"}, MessagingPort: nettest.PortOf(cfg.PeerListener),
+			ClientPort: nettest.PortOf(cfg.ClientListener), EtcdPort: nettest.PortOf(cfg.EtcdListener)}
+		c.nodes, configs = append(c.nodes, node), append(configs, cfg)
+		own.Nodes = append(own.Nodes, client.Node{Name: name, Addresses: node.Addresses(node.ClientPort)})
+	}
+	for _, cfg := range configs {
+		cfg.Nodes = c.nodes
+		s, err := realnet.Start(cfg)
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, s.Close()) })
+		c.servers = append(c.servers, s)
+	}
+	own.TLS = c.tlsOf("root")
+	c.root, err = client.New(own)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, c.root.Close()) })
+	nettest.Eventually(t, "revisions are enabled", func() bool { return c.root.EnableFeature(ctx, "revisions") == nil })
+	for i := range n {
+		kv := pb.NewKVClient(c.dial(i, "root"))
+		nettest.Eventually(t, "the node reads", func() bool { _, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte("k")}); return err == nil })
+	}
+	return c
+}
+
+func (c *cluster) startPort(cfg front.Config, node front.Node, listeners []net.Listener) front.Port {
+	c.ports = append(c.ports, Start(cfg, node, listeners).(*Server))
+	return c.ports[len(c.ports)-1]
+}
+
+func (c *cluster) tlsOf(user string) *tls.Config {
+	if _, err := os.Stat(c.ca.CertPath(user)); err != nil {
+		require.NoError(c.t, c.ca.Issue(authority.Subject{Name: user}))
+	}
+	own, err := tls.LoadX509KeyPair(c.ca.CertPath(user), c.ca.KeyPath(user))
+	require.NoError(c.t, err)
+	pem, err := os.ReadFile(c.ca.CAPath())
+	require.NoError(c.t, err)
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(pem)
+	return &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: roots}
+}
+
+func (c *cluster) address(node int) string { return c.nodes[node].Addresses(c.nodes[node].EtcdPort)[0] }
+
+func (c *cluster) dial(node int, user string) *grpc.ClientConn {
+	conn, err := grpc.NewClient(c.address(node), grpc.WithNoProxy(), grpc.WithTransportCredentials(credentials.NewTLS(c.tlsOf(user))),
+		grpc.WithStaticStreamWindowSize(64<<10))
+	require.NoError(c.t, err)
+	c.t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+// roles returns the master and one follower.
+func (c *cluster) roles() (master, follower int) {
+	nettest.Eventually(c.t, "a master", func() bool {
+		master = slices.IndexFunc(c.servers, (*realnet.Server).Leased)
+		return master >= 0
+	})
+	return master, (master + 1) % len(c.servers)
+}
+
+func (c *cluster) put(conn *grpc.ClientConn, key, value string) (revision int64) {
+	c.t.Helper()
+	answer, err := pb.NewKVClient(conn).Put(c.ctx, &pb.PutRequest{Key: []byte(key), Value: []byte(value)})
+	require.NoError(c.t, err)
+	return answer.Header.Revision
+}
+
+// watching is a stream of watchers.
+type watching struct {
+	t *testing.T
+	pb.Watch_WatchClient
+}
+
+func (c *cluster) watch(conn *grpc.ClientConn) watching {
+	stream, err := pb.NewWatchClient(conn).Watch(c.ctx)
+	require.NoError(c.t, err)
+	return watching{c.t, stream}
+}
+
+func (w watching) create(r *pb.WatchCreateRequest) *pb.WatchResponse {
+	w.t.Helper()
+	require.NoError(w.t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r}}))
+	return w.next()
+}
+
+func (w watching) next() *pb.WatchResponse {
+	w.t.Helper()
+	response, err := w.Recv()
+	require.NoError(w.t, err)
+	return response
+}

@@ -1,0 +1,142 @@
+package etcd
+
+import (
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
+)
+
+// What is malformed in a message stays so in its request, for revised.Check to refuse.
+
+// noField and noRelation stand for numbers that etcd's enumerations lack.
+const (
+	noField    = revised.Field(255)
+	noRelation = revised.Relation(255)
+)
+
+func spanOf(key, end []byte) revised.Span { return revised.Span{Key: string(key), End: string(end)} }
+
+func rangeOf(r *pb.RangeRequest) revised.Range {
+	q := revised.Range{Span: spanOf(r.Key, r.RangeEnd), Revision: r.Revision, Limit: r.Limit, SortBy: revised.Field(r.SortTarget),
+		Descending: r.SortOrder == pb.RangeRequest_DESCEND, KeysOnly: r.KeysOnly, CountOnly: r.CountOnly,
+		MinModRevision: r.MinModRevision, MaxModRevision: r.MaxModRevision, MinCreateRevision: r.MinCreateRevision, MaxCreateRevision: r.MaxCreateRevision}
+	if pb.RangeRequest_SortOrder_name[int32(r.SortOrder)] == "" || pb.RangeRequest_SortTarget_name[int32(r.SortTarget)] == "" {
+		q.SortBy = noField
+	}
+	return q
+}
+
+func putOf(r *pb.PutRequest) revised.Put {
+	return revised.Put{Key: string(r.Key), Value: r.Value, Lease: r.Lease, Previous: r.PrevKv, IgnoreValue: r.IgnoreValue, IgnoreLease: r.IgnoreLease}
+}
+
+func deleteOf(r *pb.DeleteRangeRequest) revised.DeleteRange {
+	return revised.DeleteRange{Span: spanOf(r.Key, r.RangeEnd), Previous: r.PrevKv}
+}
+
+func txnOf(r *pb.TxnRequest) revised.Txn {
+	return revised.Txn{If: each(r.Compare, compareOf), Then: each(r.Success, operationOf), Else: each(r.Failure, operationOf)}
+}
+
+func operationOf(op *pb.RequestOp) revised.Request {
+	switch r := op.Request.(type) {
+	case *pb.RequestOp_RequestRange:
+		return rangeOf(r.RequestRange)
+	case *pb.RequestOp_RequestPut:
+		return putOf(r.RequestPut)
+	case *pb.RequestOp_RequestDeleteRange:
+		return deleteOf(r.RequestDeleteRange)
+	case *pb.RequestOp_RequestTxn:
+		return txnOf(r.RequestTxn)
+	default:
+		return nil
+	}
+}
+
+func compareOf(c *pb.Compare) revised.Compare {
+	own := revised.Compare{Span: spanOf(c.Key, c.RangeEnd), Field: noField, Relation: noRelation}
+	if pb.Compare_CompareResult_name[int32(c.Result)] != "" {
+		own.Relation = revised.Relation(c.Result)
+	}
+	switch c.Target {
+	case pb.Compare_VERSION:
+		own.Field, own.Number = revised.FieldVersion, c.GetVersion()
+	case pb.Compare_CREATE:
+		own.Field, own.Number = revised.FieldCreateRevision, c.GetCreateRevision()
+	case pb.Compare_MOD:
+		own.Field, own.Number = revised.FieldModRevision, c.GetModRevision()
+	case pb.Compare_LEASE:
+		own.Field, own.Number = revised.FieldLease, c.GetLease()
+	case pb.Compare_VALUE:
+		own.Field, own.Value = revised.FieldValue, c.GetValue()
+	}
+	return own
+}
+
+func each[From, To any](list []From, convert func(From) To) []To {
+	if len(list) == 0 {
+		return nil
+	}
+	converted := make([]To, len(list))
+	for i, item := range list {
+		converted[i] = convert(item)
+	}
+	return converted
+}
+
+func keyValueOf(e revised.Entry) *mvccpb.KeyValue {
+	return &mvccpb.KeyValue{Key: []byte(e.Key), Value: e.Value, CreateRevision: e.CreateRevision, ModRevision: e.ModRevision, Version: e.Version, Lease: e.Lease}
+}
+
+func eventOf(e revised.Event) *mvccpb.Event {
+	event := &mvccpb.Event{Kv: keyValueOf(e.Entry)}
+	if e.Deleted {
+		event.Type = mvccpb.Event_DELETE
+	}
+	if e.Previous.Version != 0 {
+		event.PrevKv = keyValueOf(e.Previous)
+	}
+	return event
+}
+
+func rangeResponse(header *pb.ResponseHeader, r revised.Result) *pb.RangeResponse {
+	return &pb.RangeResponse{Header: header, Kvs: each(r.Entries, keyValueOf), Count: r.Count, More: r.More}
+}
+
+func putResponse(header *pb.ResponseHeader, r revised.Result) *pb.PutResponse {
+	response := &pb.PutResponse{Header: header}
+	if len(r.Entries) > 0 {
+		response.PrevKv = keyValueOf(r.Entries[0])
+	}
+	return response
+}
+
+func deleteResponse(header *pb.ResponseHeader, r revised.Result) *pb.DeleteRangeResponse {
+	return &pb.DeleteRangeResponse{Header: header, Deleted: r.Count, PrevKvs: each(r.Entries, keyValueOf)}
+}
+
+func txnResponse(header *pb.ResponseHeader, t revised.Txn, r revised.Result) *pb.TxnResponse {
+	response, operations := &pb.TxnResponse{Header: header, Succeeded: r.Succeeded}, t.Else
+	if r.Succeeded {
+		operations = t.Then
+	}
+	for i, result := range r.Results {
+		response.Responses = append(response.Responses, operationResponse(operations[i], result))
+	}
+	return response
+}
+
+func operationResponse(operation revised.Request, r revised.Result) *pb.ResponseOp {
+	header := &pb.ResponseHeader{Revision: r.Revision}
+	switch o := operation.(type) {
+	case revised.Put:
+		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponsePut{ResponsePut: putResponse(header, r)}}
+	case revised.DeleteRange:
+		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseDeleteRange{ResponseDeleteRange: deleteResponse(header, r)}}
+	case revised.Txn:
+		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseTxn{ResponseTxn: txnResponse(header, o, r)}}
+	default:
+		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseRange{ResponseRange: rangeResponse(header, r)}}
+	}
+}

@@ -1,0 +1,93 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
+)
+
+// Errors that etcd doesn't have.
+var (
+	// errOutcomeUnknown must have a code that no client repeats by itself, or the update may be executed
+	// twice. Some repeat UNAVAILABLE, which etcd has here; etcd's Go client repeats DEADLINE_EXCEEDED and CANCELLED.
+	errOutcomeUnknown = status.Error(codes.Unknown, "arakoon: no answer came in time: an update may or may not have been executed")
+	errFeatureOff     = status.Error(codes.FailedPrecondition, "arakoon: this cluster keeps no revisions yet. Next: arakoon feature enable revisions")
+	errStarting       = status.Error(codes.Unavailable, "arakoon: this node has just started, and doesn't know the users yet: ask another")
+	errNoState        = status.Error(codes.Unavailable, "arakoon: this node has no state that may be read: ask another")
+	errNoService      = status.Error(codes.Unimplemented, "arakoon: this service of etcd is not offered; for users and roles see arakoon user --help")
+)
+
+// etcdErrors has what clients know by its code and text.
+var etcdErrors = []struct{ own, etcd error }{
+	{revised.ErrEmptyKey, rpctypes.ErrGRPCEmptyKey},
+	{revised.ErrKeyNotFound, rpctypes.ErrGRPCKeyNotFound},
+	{revised.ErrValueProvided, rpctypes.ErrGRPCValueProvided},
+	{revised.ErrLeaseProvided, rpctypes.ErrGRPCLeaseProvided},
+	{revised.ErrTooManyOperations, rpctypes.ErrGRPCTooManyOps},
+	{revised.ErrDuplicateKey, rpctypes.ErrGRPCDuplicateKey},
+	{revised.ErrInvalidSort, rpctypes.ErrGRPCInvalidSortOption},
+	{revised.ErrCompacted, rpctypes.ErrGRPCCompacted},
+	{revised.ErrFutureRevision, rpctypes.ErrGRPCFutureRev},
+	{revised.ErrLeaseNotFound, rpctypes.ErrGRPCLeaseNotFound},
+	{revised.ErrLeaseExists, rpctypes.ErrGRPCLeaseExist},
+	{revised.ErrTTLTooLarge, rpctypes.ErrGRPCLeaseTTLTooLarge},
+	{revised.ErrRequestTooLarge, rpctypes.ErrGRPCRequestTooLarge},
+	{revised.ErrUnreadable, errNoState},
+	{replica.ErrNoView, errNoState},
+	{replica.ErrNotMaster, rpctypes.ErrGRPCNotLeader}, // only a link gets it
+	{replica.ErrBusy, rpctypes.ErrGRPCRequestTooManyRequests},
+	{replica.ErrDiskFull, rpctypes.ErrGRPCNoSpace},
+	{replica.ErrOldVersion, errFeatureOff},
+	{replica.ErrOutcomeUnknown, errOutcomeUnknown},
+	{context.DeadlineExceeded, errOutcomeUnknown},
+	{context.Canceled, errOutcomeUnknown},
+}
+
+// storeErrors has the store's refusals, after which nothing was done.
+var storeErrors = map[command.Code]error{
+	command.CodeDenied:         rpctypes.ErrGRPCPermissionDenied,
+	command.CodeNotSupported:   errFeatureOff,
+	command.CodeMaxConnections: rpctypes.ErrGRPCRequestTooManyRequests,
+}
+
+// statusOf returns an error as a client gets it.
+func statusOf(err error) error {
+	if _, isStatus := status.FromError(err); isStatus {
+		return err
+	}
+	for _, e := range etcdErrors {
+		if errors.Is(err, e.own) {
+			return e.etcd
+		}
+	}
+	if e, ok := errors.AsType[*command.Error](err); ok && storeErrors[e.Code] != nil {
+		return storeErrors[e.Code]
+	}
+	if _, ok := errors.AsType[revised.Error](err); ok {
+		return status.Error(codes.InvalidArgument, "arakoon: "+err.Error())
+	}
+	return status.Error(codes.Unknown, "arakoon: "+err.Error())
+}
+
+// refusalOfMailbox is the error of a call that the node's loop has not taken.
+func refusalOfMailbox(err error) error {
+	if errors.Is(err, replica.ErrBusy) {
+		return err
+	}
+	return replica.ErrNotMaster // it has stopped
+}
+
+// refusalOfRead lets a client try a read that took too long at another node.
+func refusalOfRead(err error) error {
+	if errors.Is(statusOf(err), errOutcomeUnknown) {
+		return rpctypes.ErrGRPCTimeout
+	}
+	return err
+}

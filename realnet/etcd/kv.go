@@ -1,0 +1,125 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
+)
+
+// Range reads keys.
+func (s *Server) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
+	result, err := s.query(ctx, rangeOf(r), r.Serializable)
+	return rangeResponse(s.header(result.Revision), result), err
+}
+
+// Put sets a key.
+func (s *Server) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
+	return atMaster(ctx, s, pb.KV_Put_FullMethodName, r, func(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
+		result, err := s.update(ctx, putOf(r))
+		return putResponse(s.header(result.Revision), result), err
+	})
+}
+
+// DeleteRange deletes keys.
+func (s *Server) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
+	return atMaster(ctx, s, pb.KV_DeleteRange_FullMethodName, r, func(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
+		result, err := s.update(ctx, deleteOf(r))
+		return deleteResponse(s.header(result.Revision), result), err
+	})
+}
+
+// Compact gives up the states and events below a revision.
+func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
+	return atMaster(ctx, s, pb.KV_Compact_FullMethodName, r, func(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
+		result, err := s.update(ctx, revised.Compact{Revision: r.Revision})
+		return &pb.CompactionResponse{Header: s.header(result.Revision)}, err
+	})
+}
+
+// Txn executes a transaction. One that can't write is a read, and stays out of the log.
+func (s *Server) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
+	txn := txnOf(r)
+	if err := revised.Check(txn); err != nil {
+		return nil, err
+	}
+	if revised.ReadOnly(txn) {
+		result, err := s.query(ctx, txn, isSerializable(r))
+		return txnResponse(s.header(result.Revision), txn, result), err
+	}
+	return atMaster(ctx, s, pb.KV_Txn_FullMethodName, r, func(ctx context.Context, _ *pb.TxnRequest) (*pb.TxnResponse, error) {
+		result, err := s.update(ctx, txn)
+		return txnResponse(s.header(result.Revision), txn, result), err
+	})
+}
+
+// isSerializable reports whether a transaction has operations, and all are reads that allow a stale answer.
+func isSerializable(r *pb.TxnRequest) bool {
+	operations := slices.Concat(r.Success, r.Failure)
+	return len(operations) > 0 && !slices.ContainsFunc(operations, func(op *pb.RequestOp) bool { return !op.GetRequestRange().GetSerializable() })
+}
+
+// RangeStream is Range in several messages. Only the last has the header, the count and whether there is more.
+func (s *Server) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingServer[pb.RangeStreamResponse]) error {
+	q := rangeOf(r)
+	send := func(page revised.Result, last bool) error {
+		response := &pb.RangeResponse{Kvs: each(page.Entries, keyValueOf)}
+		if last {
+			response.Header, response.Count, response.More = s.header(page.Revision), page.Count, page.More
+		}
+		return stream.Send(&pb.RangeStreamResponse{RangeResponse: response})
+	}
+	if q.SortBy == revised.FieldKey && !q.Descending {
+		return s.eachPage(stream.Context(), q, r.Serializable, send)
+	}
+	whole, err := s.readPage(stream.Context(), q, r.Serializable) // in another order there are no pages
+	if err != nil {
+		return err
+	}
+	return send(whole, true)
+}
+
+// A page has at most so many keys and bytes. The largest entry fits.
+const (
+	pageKeys  = 1 << 14
+	pageBytes = 2 * revised.MaxValueBytes
+)
+
+// eachPage reads a range in the order of its keys, all at one revision. It holds no view between two pages.
+// Each page has the Revision and the Count of the first.
+func (s *Server) eachPage(ctx context.Context, q revised.Range, serializable bool, visit func(page revised.Result, last bool) error) error {
+	var revision, count int64
+	for left, keys := q.Limit, int64(pageKeys); ; serializable = true {
+		if q.Limit = keys; left > 0 {
+			q.Limit = min(keys, left)
+		}
+		page, err := s.readPage(ctx, q, serializable)
+		if errors.Is(err, revised.ErrResultTooLarge) && keys > 1 {
+			keys /= 4
+			continue
+		} else if err != nil {
+			return err
+		}
+		if revision == 0 {
+			if revision, count = page.Revision, page.Count; q.Revision <= 0 {
+				q.Revision = revision
+			}
+		}
+		page.Revision, page.Count, left = revision, count, left-int64(len(page.Entries))
+		last := !page.More || left == 0
+		if err := visit(page, last); err != nil || last {
+			return err
+		}
+		q.Span.Key = page.Entries[len(page.Entries)-1].Key + "\x00"
+	}
+}
+
+func (s *Server) readPage(ctx context.Context, q revised.Range, serializable bool) (revised.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.callTimeout())
+	defer cancel()
+	return s.queryUpTo(ctx, q, serializable, pageBytes)
+}

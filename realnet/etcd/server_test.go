@@ -1,0 +1,166 @@
+package etcd
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+)
+
+// What each call answers is judged by make etcd-judge. These tests are of what lies between the nodes.
+func TestThreeNodes(t *testing.T) {
+	c := newCluster(t, 3, guard.Limits{})
+	conns := []*grpc.ClientConn{c.dial(0, "root"), c.dial(1, "root"), c.dial(2, "root")}
+	c.readsSeeEveryAnsweredPut(conns)
+	c.errorsPassTheLink(conns)
+	c.leasesLiveAndEnd(conns)
+	c.rolesHoldThroughAFollower()
+	c.aLostMajorityIsToldApart(conns)
+}
+
+func (c *cluster) readsSeeEveryAnsweredPut(conns []*grpc.ClientConn) {
+	for i := range 90 {
+		writer, reader := i%3, i/3%3
+		revision := c.put(conns[writer], "k", fmt.Sprint(i))
+		got, err := pb.NewKVClient(conns[reader]).Range(c.ctx, &pb.RangeRequest{Key: []byte("k")})
+		require.NoError(c.t, err)
+		require.Equal(c.t, revision, got.Kvs[0].ModRevision, "a put at node %d, read at node %d", writer, reader)
+	}
+	_, err := c.root.Get(c.ctx, "k")
+	require.ErrorContains(c.t, err, "not found", "the plain keys are others")
+}
+
+// Limit: request on `etcd_port`
+func (c *cluster) errorsPassTheLink(conns []*grpc.ClientConn) {
+	for _, conn := range conns {
+		kv := pb.NewKVClient(conn)
+		_, err := kv.Put(c.ctx, &pb.PutRequest{Key: []byte("k"), Lease: 7})
+		require.ErrorIs(c.t, err, rpctypes.ErrGRPCLeaseNotFound)
+		_, err = kv.Put(c.ctx, &pb.PutRequest{Key: []byte("k"), Value: make([]byte, maxRequestBytes)})
+		require.ErrorIs(c.t, err, rpctypes.ErrGRPCRequestTooLarge)
+		_, err = kv.Txn(c.ctx, &pb.TxnRequest{Success: []*pb.RequestOp{{}}})
+		require.ErrorContains(c.t, err, "malformed")
+	}
+}
+
+func (c *cluster) leasesLiveAndEnd(conns []*grpc.ClientConn) {
+	_, follower := c.roles()
+	leases := pb.NewLeaseClient(conns[follower])
+	granted, err := leases.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: 600})
+	require.NoError(c.t, err)
+	stream, err := leases.LeaseKeepAlive(c.ctx)
+	require.NoError(c.t, err)
+	for id, want := range map[int64]int64{granted.ID: 600, 7: 0} {
+		require.NoError(c.t, stream.Send(&pb.LeaseKeepAliveRequest{ID: id}))
+		kept, err := stream.Recv()
+		require.NoError(c.t, err)
+		require.Equal(c.t, want, kept.TTL)
+	}
+	brief, err := leases.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: 1})
+	require.NoError(c.t, err)
+	nettest.Eventually(c.t, "the lease ends", func() bool {
+		left, err := leases.LeaseTimeToLive(c.ctx, &pb.LeaseTimeToLiveRequest{ID: brief.ID})
+		return err == nil && left.TTL == -1
+	})
+}
+
+func (c *cluster) rolesHoldThroughAFollower() {
+	t, grant := c.t, command.Grant{Role: command.RoleWrite, Prefix: "a/"}
+	require.NoError(t, c.root.AddUser(c.ctx, "root"))
+	require.NoError(t, c.root.AddUser(c.ctx, "alice"))
+	require.NoError(t, c.root.GrantRole(c.ctx, "alice", grant))
+	master, follower := c.roles()
+	alice := c.dial(follower, "alice")
+	c.put(alice, "a/1", "hers")
+	_, err := pb.NewKVClient(alice).Put(c.ctx, &pb.PutRequest{Key: []byte("k")})
+	require.ErrorIs(t, err, rpctypes.ErrGRPCPermissionDenied)
+	_, err = pb.NewKVClient(alice).Range(c.ctx, &pb.RangeRequest{Key: []byte("a/"), RangeEnd: []byte("z")})
+	require.ErrorIs(t, err, rpctypes.ErrGRPCPermissionDenied)
+	_, err = pb.NewLeaseClient(c.dial(follower, "mallory")).LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: 60})
+	require.ErrorIs(t, err, rpctypes.ErrGRPCPermissionDenied)
+	require.Equal(t, codes.PermissionDenied, c.putOnLink(c.dial(master, "alice"), "root"), "a user's link speaks for another")
+
+	w := c.watch(alice)
+	require.Equal(t, reasonDenied, w.create(&pb.WatchCreateRequest{Key: []byte("k")}).CancelReason)
+	require.False(t, w.create(&pb.WatchCreateRequest{Key: []byte("a/1")}).Canceled)
+	require.NoError(t, c.root.RevokeRole(c.ctx, "alice", grant))
+	c.put(c.dial(master, "root"), "a/1", "secret")
+	last := w.next()
+	require.Empty(t, last.Events, "an event after the role was revoked")
+	require.Equal(t, reasonDenied, last.CancelReason)
+}
+
+// putOnLink opens a link as a node would, and returns the outcome of a put in a user's name.
+func (c *cluster) putOnLink(conn *grpc.ClientConn, user string) codes.Code {
+	stream, err := conn.NewStream(c.ctx, &relayService.Streams[0], relayMethod)
+	require.NoError(c.t, err)
+	require.NoError(c.t, stream.RecvMsg(&wrapperspb.BytesValue{}))
+	message, err := relayed{method: pb.KV_Put_FullMethodName, text: user}.encode(&pb.PutRequest{Key: []byte("k")})
+	require.NoError(c.t, err)
+	require.NoError(c.t, stream.SendMsg(message))
+	answer, err := receiveRelayed(stream)
+	require.NoError(c.t, err)
+	return answer.code
+}
+
+// aLostMajorityIsToldApart: an update that a master has proposed may be chosen yet, a later one was never sent.
+func (c *cluster) aLostMajorityIsToldApart(conns []*grpc.ClientConn) {
+	master, follower := c.roles()
+	requiring := metadata.AppendToOutgoingContext(c.ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
+	stream, err := pb.NewWatchClient(conns[master]).Watch(requiring)
+	require.NoError(c.t, err)
+	require.NoError(c.t, c.servers[follower].Close())
+	require.NoError(c.t, c.servers[3-master-follower].Close())
+	kv, before := pb.NewKVClient(conns[master]), c.servers[master].Status().Updates
+	_, err = kv.Put(requiring, &pb.PutRequest{Key: []byte("k")})
+	if c.servers[master].Status().Updates > before { // else the machine was so slow that the lease had ended
+		require.ErrorIs(c.t, err, errOutcomeUnknown)
+		require.Equal(c.t, codes.Unknown, status.Code(err), "a code that clients don't repeat")
+	}
+	_, err = stream.Recv()
+	require.ErrorIs(c.t, err, rpctypes.ErrGRPCNoLeader)
+	_, err = kv.Put(requiring, &pb.PutRequest{Key: []byte("k")})
+	require.ErrorIs(c.t, err, rpctypes.ErrGRPCNoLeader)
+	_, err = kv.Range(c.ctx, &pb.RangeRequest{Key: []byte("k"), Serializable: true})
+	require.NoError(c.t, err)
+}
+
+func TestWatch_ProgressComesAfterEveryEventBelowIt(t *testing.T) {
+	c := newCluster(t, 1, guard.Limits{})
+	conn, newest := c.dial(0, "root"), int64(0)
+	for range 12 { // several rounds
+		newest = c.put(conn, "k", strings.Repeat("v", roundBytes/4))
+	}
+	w := c.watch(conn)
+	w.create(&pb.WatchCreateRequest{Key: []byte("quiet")})
+	require.NoError(t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("k"), StartRevision: 1}}}))
+	require.NoError(t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}}))
+	told, response := int64(1), w.next()
+	for ; response.WatchId != noWatcher; response = w.next() {
+		for _, e := range response.Events {
+			told++
+			require.Equal(t, told, e.Kv.ModRevision)
+		}
+	}
+	require.Equal(t, []int64{newest, newest}, []int64{told, response.Header.Revision})
+
+	w.create(&pb.WatchCreateRequest{Key: []byte("other"), ProgressNotify: true})
+	require.Equal(t, newest, w.next().Header.Revision, "a quiet watcher hears of progress")
+	_, err := pb.NewKVClient(conn).Compact(c.ctx, &pb.CompactionRequest{Revision: newest})
+	require.NoError(t, err)
+	late := c.watch(conn)
+	late.create(&pb.WatchCreateRequest{Key: []byte("k"), StartRevision: 2})
+	require.Equal(t, newest, late.next().CompactRevision)
+}

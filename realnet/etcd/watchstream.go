@@ -1,0 +1,242 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
+)
+
+const (
+	defaultProgressPeriod = 5 * time.Second
+	// roundBytes is after how many bytes of events a round ends, at the end of a revision.
+	roundBytes = 512 << 10
+)
+
+// watchStream is the watchers of one call. One goroutine reads their events and sends all responses, so
+// a progress notification can't overtake an event. It works in rounds: read from one view, release it, send.
+type watchStream struct {
+	server *Server
+	stream pb.Watch_WatchServer
+	ctx    context.Context
+	caller *caller
+	doubts uint64 // of the node at the beginning
+
+	watchers       map[int64]*watcher
+	nextID         int64
+	progressWanted bool // for the whole stream
+
+	// Under hub.mu.
+	marked []*watcher // those that may have something to say
+	weight int
+
+	wake chan struct{} // capacity 1: some are marked
+}
+
+// Watch serves watchers from what this node has applied.
+func (s *Server) Watch(stream pb.Watch_WatchServer) error {
+	ws := &watchStream{server: s, stream: stream, ctx: stream.Context(), caller: callerOf(stream.Context()),
+		doubts: s.node.Reads().Freshness().Doubts, watchers: map[int64]*watcher{}, wake: make(chan struct{}, 1)}
+	defer func() {
+		for _, w := range ws.watchers { // any order: all of them end
+			s.hub.unsubscribe(ws, w)
+		}
+	}()
+	return refusalOfRead(ws.run())
+}
+
+func (ws *watchStream) run() (err error) {
+	requests, failed := make(chan *pb.WatchRequest), make(chan error, 1)
+	ws.server.wg.Go(func() { failed <- ws.receive(requests) })
+	progress, checks := time.NewTicker(cmp.Or(ws.server.cfg.ProgressPeriod, defaultProgressPeriod)), time.NewTicker(ws.server.cfg.LeasePeriod)
+	defer progress.Stop()
+	defer checks.Stop()
+	for err == nil {
+		select {
+		case r := <-requests:
+			err = ws.serve(r)
+		case <-ws.wake:
+			err = ws.round()
+		case <-progress.C:
+			ws.markQuiet()
+		case <-checks.C:
+			err = ws.check()
+		case err = <-failed:
+		case <-ws.ctx.Done():
+			err = ws.ctx.Err()
+		}
+	}
+	return err
+}
+
+// receive passes requests on. It returns nil if the client has sent its last: the watchers go on then.
+func (ws *watchStream) receive(requests chan<- *pb.WatchRequest) error {
+	for {
+		r, err := ws.stream.Recv()
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		select {
+		case requests <- r:
+		case <-ws.ctx.Done():
+			return ws.ctx.Err()
+		}
+	}
+}
+
+// check says why the stream must end, so that its client goes on at another node.
+func (ws *watchStream) check() error {
+	switch s := ws.server; {
+	case s.node.Reads().Freshness().Doubts != ws.doubts:
+		return errNoState
+	case !s.followsMaster() && requiresMaster(ws.ctx):
+		return rpctypes.ErrGRPCNoLeader
+	}
+	return nil
+}
+
+func (ws *watchStream) serve(request *pb.WatchRequest) error {
+	switch r := request.RequestUnion.(type) {
+	case *pb.WatchRequest_CreateRequest:
+		response, err := ws.create(r.CreateRequest)
+		if err != nil {
+			return err
+		}
+		return ws.send([]*pb.WatchResponse{response})
+	case *pb.WatchRequest_CancelRequest:
+		if w := ws.watchers[r.CancelRequest.WatchId]; w != nil {
+			return ws.send([]*pb.WatchResponse{ws.cancel(w, ws.server.localHeader(ws.ctx).Revision)})
+		}
+	case *pb.WatchRequest_ProgressRequest:
+		ws.progressWanted = true
+		ws.signal()
+	}
+	return nil
+}
+
+func (ws *watchStream) signal() {
+	select {
+	case ws.wake <- struct{}{}:
+	default:
+	}
+}
+
+// markLocked puts a watcher into the next round. The caller holds hub.mu.
+func (ws *watchStream) markLocked(w *watcher) {
+	if !w.marked {
+		w.marked, ws.marked = true, append(ws.marked, w)
+		ws.signal()
+	}
+}
+
+// markQuiet ends a period of progress.
+func (ws *watchStream) markQuiet() {
+	for _, w := range ws.watchers { // any order: each has its own response
+		if w.progress && !w.toldLately {
+			w.progressDue = true
+			ws.server.hub.schedule(ws, w)
+		}
+		w.toldLately = false
+	}
+}
+
+// round tells the marked watchers what is new.
+func (ws *watchStream) round() error {
+	s := ws.server
+	if ws.progressWanted {
+		s.hub.schedule(ws, slices.Collect(maps.Values(ws.watchers))...)
+	}
+	if err := s.watchReads.acquire(ws.ctx, s.answers); err != nil {
+		return err
+	}
+	responses, err := ws.read(s.hub.poll(ws))
+	s.watchReads.release()
+	if err = cmp.Or(err, ws.check()); err != nil {
+		return err
+	}
+	return ws.send(responses)
+}
+
+// read returns the responses of one round. Those watchers that have more are marked again, behind those
+// that got no turn.
+func (ws *watchStream) read(marked []*watcher) (responses []*pb.WatchResponse, err error) {
+	if len(marked) == 0 {
+		return nil, nil
+	}
+	view, err := ws.server.localView(ws.ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer view.Release()
+	space, err := spaceOf(view)
+	if err != nil {
+		return nil, err
+	}
+	var again []*watcher
+	var batch revised.Batch
+	for left := roundBytes; left > 0 && len(marked) > 0; marked = marked[1:] {
+		w, response := marked[0], (*pb.WatchResponse)(nil)
+		if response, batch, err = ws.next(w, view, space, left); err != nil {
+			return nil, err
+		}
+		if left -= proto.Size(response); response != nil && w.fragment {
+			responses = append(responses, fragments(response)...)
+		} else if response != nil {
+			responses = append(responses, response)
+		}
+		if batch.More {
+			again = append(again, w)
+		}
+	}
+	if again = append(marked, again...); len(again) > 0 {
+		ws.server.hub.schedule(ws, again...)
+		return responses, nil
+	}
+	return ws.appendProgress(responses, batch.Revision), nil
+}
+
+// appendProgress answers a request for progress after a round that has brought every watcher to one
+// revision. A client takes that number for all of its watchers, so it must be the cursor of each: a higher
+// one would lose events when the client resumes, a lower one would repeat some. If a watcher waits for
+// a later revision there is no such number, and no answer, as in etcd.
+func (ws *watchStream) appendProgress(responses []*pb.WatchResponse, revision int64) []*pb.WatchResponse {
+	if !ws.progressWanted {
+		return responses
+	}
+	ws.progressWanted = false
+	for _, w := range ws.watchers { // any order
+		if w.Cursor != revision {
+			return responses
+		}
+	}
+	return append(responses, &pb.WatchResponse{Header: ws.server.header(revision), WatchId: noWatcher})
+}
+
+// send sends responses. Those that wait count as the connection's.
+func (ws *watchStream) send(responses []*pb.WatchResponse) (err error) {
+	if len(responses) == 0 {
+		return nil
+	}
+	answers, sizes := &ws.caller.conn.answers, each(responses, func(r *pb.WatchResponse) int { return proto.Size(r) })
+	for _, size := range sizes {
+		answers.adjust(size)
+	}
+	for i, r := range responses {
+		if answers.adjust(-sizes[i]); err == nil {
+			err = ws.stream.Send(r)
+		}
+		responses[i] = nil
+	}
+	return err
+}
