@@ -25,6 +25,8 @@ type immutableMemtable struct {
 	applied core.Instance
 	meta    meta
 	policy  *access.Policy
+	// revised is that of the second map, with none of the state and the figures; nil while the feature is off.
+	revised *immutableMemtable
 
 	writtenEntries, writtenBytes uint64 // entries and bytes written to it
 
@@ -190,6 +192,17 @@ func (b *base) find(key string) (v tree.Value, found bool, err error) {
 		return tree.Value{}, false, nil
 	}
 	return b.root.Find(key)
+}
+
+// findOver returns the value of a key in a memtable and what lies below it.
+func (m *memtable) findOver(b *base, key string) (stored tree.Value, found bool, err error) {
+	if e, ok := m.entries.Get(key); ok {
+		return tree.ValueOf(m.values.of(e)), !e.deleted(), nil
+	}
+	if m.covers(key) {
+		return tree.Value{}, false, nil
+	}
+	return b.find(key)
 }
 
 // has reports whether a key is visible.

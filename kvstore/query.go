@@ -68,6 +68,8 @@ func (v *View) query(caller string, q command.Query, reserve func(int) bool) (co
 		users := command.EncodeUsers(v.policy.Users(caller))
 		reserve(len(users))
 		return command.Answer{Value: users}, nil
+	case command.ListFeatures:
+		return command.Answer{Keys: v.features()}, nil
 	default:
 		panic(fmt.Sprintf("kvstore: unknown query %T", q))
 	}
@@ -174,10 +176,6 @@ func (v *View) multiGetOption(keys []string, reserve func(int) bool) (command.An
 	options, _, err := v.options(keys, reserve)
 	return command.Answer{Options: options}, err
 }
-
-// listItemOverhead is the memory that an item of a list needs beside its key and value, in
-// bytes.
-const listItemOverhead = 48
 
 func (v *View) keys(first, last command.Bound, limit int32, reserve func(int) bool) (command.Answer, error) {
 	var keys []string

@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/front"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/handshake"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
@@ -58,6 +59,10 @@ type Config struct {
 	RetentionBytes   int64
 	RetentionEntries uint64
 	NoCompression    bool // old segments stay as they were written
+	// As master the node compacts the revised key space's history that is older than HistoryAge (0: an hour),
+	// or beyond HistoryBytes (0: 1 GiB). Negative: no such limit.
+	HistoryAge   time.Duration
+	HistoryBytes int64
 
 	LeasePeriod      time.Duration // 0: core.DefaultLease
 	BootstrapWithout []string      // voters to go on without at first boot
@@ -80,6 +85,11 @@ type Config struct {
 	CatchUpOnly bool
 	OnlyPeer    string // the only node that it speaks to; empty: all
 
+	// Etcd serves etcd's API on the node's EtcdPort; a node with such a port needs it. Quiet watchers there
+	// that ask for it hear of the progress once per EtcdProgressPeriod; 0: every 5 s.
+	Etcd               front.Start
+	EtcdProgressPeriod time.Duration
+
 	TLS       TLS
 	Functions command.Functions // user functions; a name means the same on every node
 	Limits    guard.Limits
@@ -88,11 +98,11 @@ type Config struct {
 	// levels of their own.
 	LogComponents bool
 
-	// ClientListener, PeerListener and AdminListener are used instead of listening
-	// on the node's own addresses; the Server closes them.
+	// These listeners are used instead of listening on the node's own addresses; the Server closes them.
 	ClientListener net.Listener
 	PeerListener   net.Listener
 	AdminListener  net.Listener
+	EtcdListener   net.Listener // needs an EtcdPort as well
 }
 
 // LogComponent is the key of the attribute that names a part of the node; the others are its values.
@@ -139,7 +149,7 @@ func bySeat(a, b peer.Node) int {
 // anything is.
 func (c *Config) prepare() error {
 	c.Limits.SetDefaults()
-	c.Limits.ReserveDescriptors(c.TLS.ports())
+	c.Limits.ReserveDescriptors(c.tlsPorts())
 	c.LeasePeriod = cmp.Or(c.LeasePeriod, core.DefaultLease)
 	orDefault64(&c.StoreCache, DefaultStoreCache)
 	if c.RetentionBytes < 0 {
@@ -183,10 +193,13 @@ func (c *Config) checkNode(n *peer.Node, self bool) error {
 	if len(n.IPs) == 0 {
 		return fmt.Errorf("realnet: node %q has no ip", n.Name)
 	}
-	for _, p := range []int{n.ClientPort, n.MessagingPort, n.AdminPort} {
+	for _, p := range []int{n.ClientPort, n.MessagingPort, n.AdminPort, n.EtcdPort} {
 		if p < 0 || p > 65535 {
 			return fmt.Errorf("realnet: node %q has port %d", n.Name, p)
 		}
+	}
+	if self && n.EtcdPort != 0 && (c.Etcd == nil || n.Witness || c.ReadOnly) {
+		return fmt.Errorf("realnet: node %q has a port for etcd's clients: that needs Config.Etcd, and a node that is no witness and not read-only", n.Name)
 	}
 	if !self && n.MessagingPort == 0 {
 		return fmt.Errorf("realnet: node %q has no messaging port", n.Name)

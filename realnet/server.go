@@ -19,6 +19,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/front"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/machine"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
@@ -36,6 +37,7 @@ type Server struct {
 	peers   *peer.Transport
 	service *service.Service
 	admin   *admin.Server // listens only if the node has an admin port
+	etcd    front.Port    // nil: the node has no port for etcd's clients
 
 	protection *protection
 
@@ -124,9 +126,11 @@ func (s *Server) openStore() (*kvstore.Store, error) {
 	if err := removeCopies(s.storeDisk, s.cfg.StoreFile); err != nil {
 		return nil, err
 	}
-	store, err := kvstore.Open(kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: tree.NewCache(s.cfg.StoreCache),
+	opts := kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: tree.NewCache(s.cfg.StoreCache),
 		Functions: s.cfg.Functions, CheckpointEntries: uint64(s.cfg.CheckpointEntries), CheckpointBytes: uint64(s.cfg.CheckpointBytes),
-		MemtablesPerPoint: uint64(s.cfg.Limits.Scarcity), HistoryBytes: kvstore.DefaultHistoryBytes / s.cfg.Limits.Scarcity})
+		MemtablesPerPoint: uint64(s.cfg.Limits.Scarcity), HistoryBytes: kvstore.DefaultHistoryBytes / s.cfg.Limits.Scarcity}
+	opts.Revisions.Age, opts.Revisions.Bytes = s.cfg.HistoryAge, s.cfg.HistoryBytes
+	store, err := kvstore.Open(opts)
 	if err != nil {
 		return nil, fmt.Errorf("realnet: store in %s: %w", s.cfg.resolve(s.cfg.StoreDir), err)
 	}
@@ -221,6 +225,7 @@ func (s *Server) startServices(ls *listeners) {
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, Audit: audit}, s, s.peers, s.service)
 	s.loop.flushed = s.service.Published
 	s.service.Start()
+	s.startEtcd(ls.etcd)
 	if len(ls.admin) > 0 {
 		s.admin.Start(ls.admin[0])
 	}
@@ -234,6 +239,9 @@ func (s *Server) finish(cause error) {
 	}
 	s.peers.Close() // nothing may be said any more
 	s.service.Close()
+	if s.etcd != nil {
+		s.etcd.Close()
+	}
 	s.admin.Close()
 	s.workers.stop()
 	s.loop.finishLastJobs()

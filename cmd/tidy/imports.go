@@ -20,6 +20,9 @@ type ownRule struct {
 // simtest is the third host. It is the one place below sim that has goroutines and meets realnet.
 const simtest = "sim/simtest"
 
+// etcdFront is the one package that links gRPC.
+const etcdFront = "realnet/etcd"
+
 // ownRules is the house.
 var ownRules = []ownRule{
 	{"core/le", nil, "a byte reader knows no format"},
@@ -32,25 +35,29 @@ var ownRules = []ownRule{
 	{"core/replica", []string{"core", "core/disk", "core/tlog"}, "the effect loop joins node, log and a state machine it knows by interface"},
 	{"kvstore/command", nil, "the vocabulary is shared by store, model and clients, so it drags nothing along"},
 	{"kvstore/watch", nil, "clients link it"},
+	{"kvstore/revised", nil, "the revised key space knows the store as an ordered map"},
+	{"kvstore/keeper", []string{"core", "kvstore/command", "kvstore/revised"}, "the master's duties are told the time, and know neither store nor Replica"},
 	{"kvstore/history", []string{"core", "kvstore/command", "kvstore/watch"}, "a watcher knows the store by an interface, and no host"},
 	{"kvstore/function", []string{"kvstore/command"}, "an application's functions are linked by its servers and its clients alike"},
 	{"kvstore/function/functiontest", []string{"core", "kvstore", "kvstore/command"}, "functions are tried in the real store"},
 	{"kvstore/access", []string{"core/le", "kvstore/command"}, "what a user may do depends on the command, never on what is stored"},
 	{"kvstore/tree", []string{"core", "core/disk"}, "the store file knows instances and a disk, not what its entries mean"},
 	{"kvstore/tree/treetest", []string{"core", "core/disk", "core/disk/simdisk", "kvstore/tree"}, "crashes need a disk that can crash"},
-	{"kvstore", []string{"core", "core/disk", "kvstore/access", "kvstore/command", "kvstore/tree", "kvstore/history", "kvstore/watch"}, "the state machine needs Instance, a disk and the vocabulary"},
+	{"kvstore", []string{"core", "core/disk", "kvstore/access", "kvstore/command", "kvstore/tree", "kvstore/history", "kvstore/watch", "kvstore/revised", "kvstore/keeper"}, "the state machine needs Instance, a disk and the vocabulary"},
 	{"model", []string{"core", "kvstore/command"}, "an oracle that shares code with what it judges judges nothing"},
+	{"model/revisions", []string{"kvstore/revised"}, "it takes the vocabulary from there, and no logic"},
 	{"sim/trace", nil, "events are plain data for every reader"},
 	{"sim/choice", []string{"core"}, "a choice names a message by its kind, and knows nothing of the cluster that asks"},
 	{"sim/config", []string{"core", "core/replica", "core/tlog", "kvstore/command", "sim/choice"}, "options say what a run is like, and know nothing of the run"},
-	{"sim/oracle", []string{"core", "model", "kvstore", "kvstore/tree", "kvstore/command", "sim/choice", "sim/config", "kvstore/watch"}, "what judges nodes never looks into one"},
+	{"sim/oracle", []string{"core", "model", "kvstore", "kvstore/tree", "kvstore/command", "sim/choice", "sim/config", "kvstore/watch", "kvstore/keeper", "kvstore/revised"}, "what judges nodes never looks into one"},
 	{"sim/simnet", []string{"core", "core/frame", "sim/choice", "sim/config", "sim/oracle", "sim/trace"}, "the network asks the run that it is part of by an interface"},
 	{"sim/rules", []string{"core", "core/replica", "kvstore/tree", "sim/config", "sim/oracle"}, "values in, violation out: no rule looks into a node"},
 	{"sim/cluster", []string{"core", "core/connorder", "core/disk", "core/disk/simdisk", "core/replica", "kvstore", "kvstore/command", "kvstore/tree", "model", "sim/choice", "sim/config", "sim/oracle", "sim/simnet", "sim/workload", "sim/trace", "sim/rules"}, "host 1 runs production code, never the other host; it knows neither who judges it nor who replays it"},
 	{"sim/watchers", []string{"kvstore", "kvstore/history", "kvstore/watch", "sim/choice", "sim/cluster", "sim/oracle", "sim/trace"}, "watchers read what nodes have published, and change nothing"},
+	{"sim/revisedclients", []string{"core", "kvstore", "kvstore/command", "kvstore/revised", "kvstore/revised/revisedtest", "model", "sim/choice", "sim/cluster", "sim/oracle", "sim/trace", "sim/workload"}, "clients send updates and read what nodes have applied"},
 	{"sim/spectrace", []string{"core", "sim/cluster", "sim/config"}, "an observer of a run, which decides nothing"},
 	{"sim/fault", []string{"core", "core/disk/simdisk", "sim/cluster", "sim/config", "sim/oracle", "sim/simnet", "sim/trace"}, "a fault strikes a cluster from outside"},
-	{"sim", []string{"core", "core/disk/simdisk", "core/replica", "core/tlog", "kvstore", "kvstore/command", "kvstore/tree", "sim/choice", "sim/cluster", "sim/config", "sim/oracle", "sim/simnet", "sim/workload", "sim/trace", "sim/fault", "sim/rules", "sim/watchers"}, "checks that look into a node stand above it"},
+	{"sim", []string{"core", "core/disk/simdisk", "core/replica", "core/tlog", "kvstore", "kvstore/command", "kvstore/tree", "sim/choice", "sim/cluster", "sim/config", "sim/oracle", "sim/simnet", "sim/workload", "sim/trace", "sim/fault", "sim/rules", "sim/watchers", "sim/revisedclients"}, "checks that look into a node stand above it"},
 	{"sim/replay", []string{"core", "core/disk/simdisk", "core/replica", "sim", "sim/choice", "sim/cluster", "sim/config", "sim/oracle", "sim/simnet", "sim/workload"}, "it runs whole clusters, again and again, and never looks into one"},
 	{"sim/timeline", []string{"core", "core/frame", "kvstore/command", "model", "sim/cluster", "sim/config", "sim/oracle", "sim/simnet", "sim/workload", "sim/trace"}, "it listens to a run, and changes nothing"},
 	{"sim/page", []string{"sim/timeline"}, "it draws what a timeline has collected"},
@@ -70,6 +77,8 @@ var ownRules = []ownRule{
 	{"realnet/peer", []string{"core", "core/frame", "realnet/address", "realnet/certs", "realnet/guard", "realnet/handshake", "realnet/route", "realnet/tlsport"}, "the transport carries envelopes, and knows neither replica nor store"},
 	{"realnet/service", []string{"core", "core/connorder", "core/replica", "kvstore", "kvstore/access", "kvstore/command", "realnet/certs", "realnet/client", "realnet/guard", "realnet/meter", "realnet/tlsport", "realnet/wire", "kvstore/history", "kvstore/watch"}, "the client port knows its node by an interface, and no other port"},
 	{"realnet/admin", []string{"core", "core/replica", "kvstore", "kvstore/access", "kvstore/command", "kvstore/tree", "realnet/address", "realnet/certs", "realnet/client", "realnet/guard", "realnet/meter", "realnet/peer", "realnet/service", "realnet/tlsport", "realnet/wire", "kvstore/watch"}, "the admin port reads the other ports, and knows its node by an interface"},
+	{"realnet/front", []string{"core", "core/replica", "kvstore", "kvstore/access", "realnet/certs", "realnet/guard"}, "a border has no code of either side"},
+	{etcdFront, []string{"core", "core/replica", "kvstore", "kvstore/access", "kvstore/command", "kvstore/keeper", "kvstore/revised", "realnet/front", "realnet/guard", "realnet/tlsport"}, "the port of etcd's clients knows its node by an interface, and no other port"},
 	{"realnet", []string{"core", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/access", "kvstore/tree", "kvstore/command", "kvstore/history"}, "host 2 runs production code, never the other host; it makes the cache of the store's pages"},
 	{"cmd", []string{"core", "docs", "kvstore", "model", "sim", "realnet"}, "commands put everything together"},
 }
@@ -88,6 +97,9 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{"realnet", "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"realnet/admin", "github.com/prometheus/client_golang", "the metrics page"},
 	{"realnet", "golang.org/x/sync/singleflight", "a page that is asked for often is made once"},
+	{etcdFront, "go.etcd.io/etcd/api", "etcd's messages and the texts of its errors"},
+	{etcdFront, "google.golang.org/grpc", "what etcd's clients speak"},
+	{etcdFront, "google.golang.org/protobuf", "the encoding of etcd's messages"},
 	{"cmd", "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"cmd", "github.com/spf13/cobra", "the verbs of the command line"},
 	{"cmd", "github.com/spf13/pflag", "the flags of the verbs"},
@@ -138,6 +150,9 @@ func (s *source) checkOwnImport(p token.Pos, used string) []finding {
 	dir := s.Dir()
 	if below(used, "cmd") && !below(dir, "cmd") {
 		return s.at(p, "imports", "%s imports %s: nobody imports cmd", dir, used)
+	}
+	if used == etcdFront && dir != etcdFront && dir != "cmd/arakoon/cli" {
+		return s.at(p, "imports", "%s imports %s: only cmd/arakoon/cli does, so that nothing else links gRPC", dir, used)
 	}
 	if below(used, simtest) && !below(dir, simtest) {
 		return s.at(p, "imports", "%s imports %s: only its examples do", dir, used)

@@ -37,6 +37,10 @@ type Config struct {
 
 	RetentionBytes   int64 // bytes of log below the checkpoint; -1: the server's default
 	RetentionEntries uint64
+
+	// History of the revised key space; 0: the server's default, -1: no such limit.
+	HistoryAge   time.Duration
+	HistoryBytes int64
 }
 
 // Node is one node's section.
@@ -45,8 +49,10 @@ type Node struct {
 	IPs             []string
 	ClientPort      int
 	MessagingPort   int
-	AdminPort       int    // 0: no admin listener
-	AdminIP         string // "": 127.0.0.1
+	AdminPort       int           // 0: no admin listener
+	AdminIP         string        // "": 127.0.0.1
+	EtcdPort        int           // 0: no listener for etcd's clients
+	EtcdProgress    time.Duration // 0: the server's default
 	Home            string
 	TLogDir         string  // never empty
 	TLXDir          string  // of compressed segments; never empty

@@ -63,10 +63,12 @@ const (
 	OpUserHook               Op = 0x45
 	OpLastEntries3           Op = 0x46
 
-	OpBackup     Op = 0x5f // ours: GET_DB, which a master serves too
-	OpChangeUser Op = 0x60 // ours, like the next; see users.go
-	OpListUsers  Op = 0x61
-	OpWatch      Op = 0x68 // ours; see watch.go
+	OpBackup        Op = 0x5f // ours: GET_DB, which a master serves too
+	OpChangeUser    Op = 0x60 // ours, like the next; see users.go
+	OpListUsers     Op = 0x61
+	OpEnableFeature Op = 0x62 // ours, like the next; see features.go
+	OpListFeatures  Op = 0x63
+	OpWatch         Op = 0x68 // ours; see watch.go
 
 	// OpEnd is above all commands.
 	OpEnd = OpWatch + 1
@@ -160,6 +162,8 @@ var layouts = map[Op]*layout{
 	OpBackup:                 {"BACKUP", true, true, nil},
 	OpChangeUser:             {"CHANGE_USER", true, true, []field{fieldString}},
 	OpListUsers:              {"LIST_USERS", true, true, []field{fieldConsistency}},
+	OpEnableFeature:          {"ENABLE_FEATURE", true, true, []field{fieldString}},
+	OpListFeatures:           {"LIST_FEATURES", true, true, []field{fieldConsistency}},
 	OpWatch:                  {"WATCH", true, true, []field{fieldString, fieldString}},
 
 	OpLastEntries:     {name: "LAST_ENTRIES"},

@@ -20,6 +20,7 @@ import (
 	"github.com/openvstorage/arakoon-go/docs"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/etcd"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
@@ -187,9 +188,11 @@ func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodelog.Log
 		TLogMaxSize: cfg.TLogMaxSize, TLogMaxEntries: cfg.TLogMaxEntries, Log: log.Logger,
 		StoreCache: n.StoreCache, StoreFile: n.StoreFile(),
 		CheckpointEntries: cfg.CheckpointEntries, CheckpointBytes: cfg.CheckpointBytes, CheckpointPeriod: cfg.CheckpointPeriod,
+		HistoryAge: cfg.HistoryAge, HistoryBytes: cfg.HistoryBytes,
 		RetentionBytes: cfg.RetentionBytes, RetentionEntries: cfg.RetentionEntries, NoCompression: n.NoCompression,
 		HeadThrottling: n.HeadThrottling, MaxValueBytes: cfg.MaxValueBytes, Reporting: n.Reporting, LogComponents: true,
 		CatchUpOnly: o.chore != nil, OnlyPeer: o.onlyPeer,
+		Etcd: etcd.Start, EtcdProgressPeriod: n.EtcdProgress,
 	}
 	if t := &cfg.TLS; n.TLSCert != "" {
 		c.TLS = realnet.TLS{Paths: certs.Paths{CA: t.CA, Cert: n.TLSCert, Key: n.TLSKey}, Protocol: t.Protocol, Optional: t.Optional,
@@ -216,7 +219,7 @@ func peerNodes(cfg *ini.Config) (nodes peer.Nodes) {
 	for i := range cfg.Nodes {
 		m := &cfg.Nodes[i]
 		nodes = append(nodes, peer.Node{Name: m.Name, IPs: m.IPs, ClientPort: m.ClientPort, MessagingPort: m.MessagingPort,
-			AdminPort: m.AdminPort, AdminIP: m.AdminIP, Datacentre: m.Datacentre, Learner: m.Learner, Witness: m.Witness})
+			AdminPort: m.AdminPort, AdminIP: m.AdminIP, EtcdPort: m.EtcdPort, Datacentre: m.Datacentre, Learner: m.Learner, Witness: m.Witness})
 	}
 	return nodes
 }
