@@ -141,10 +141,13 @@ func (s *Server) prepareStore() (fromHead bool, err error) {
 	if err != nil || slices.Contains(names, c.StoreFile) {
 		return false, err
 	}
+	hasLog, _ := tlog.Exists(s.logDisk, ".") // an error shows when it is opened
 	switch err := s.copyHeadToStore(); {
 	case err == nil:
 		c.Log.Warn("there was no store, so it was made from head.db", "node", c.Name, "file", c.headPath())
 		return true, nil
+	case errors.Is(err, tree.ErrOCaml) && !hasLog: // an empty store in its place would look like lost data
+		return false, err
 	case !errors.Is(err, disk.ErrNotExist):
 		c.Log.Warn("there is no store, and head.db can't take its place: the state must come from the log or from other nodes",
 			"node", c.Name, "file", c.headPath(), "reason", err)

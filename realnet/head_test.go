@@ -50,3 +50,13 @@ func TestHead_OfAnotherClusterIsRefused(t *testing.T) {
 	tr.start(0)
 	tr.converged(2)
 }
+
+func TestHead_OfTheOCamlArakoonStartsNoEmptyNode(t *testing.T) {
+	tr := newTrio(t, 1, nil)
+	tr.stop(0)
+	c := tr.configs[0]
+	c.Home, c.HeadDir = t.TempDir(), t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(c.HeadDir, HeadFile), append([]byte("ToKyO CaBiNeT\n"), make([]byte, 64<<10)...), 0o600))
+	_, err := Start(c)
+	require.ErrorContains(t, err, "arakoon import")
+}

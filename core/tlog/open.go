@@ -224,7 +224,7 @@ func refuseOrphans(d disk.Disk, dir string, names []string) error {
 		if ours, err := hasOurMagic(d, join(dir, name)); err != nil {
 			return err
 		} else if !ours {
-			return foreignf("%s is not of this software, most likely of the OCaml Arakoon; point tlog_dir at an empty directory, and take its entries over (docs/operations.md)", join(dir, name))
+			return foreignf("%s is not of this software, most likely of the OCaml Arakoon; point tlog_dir at an empty directory, and take its entries over with arakoon import", join(dir, name))
 		}
 		return missingf("%s is there but %s is not; restore the file itself, never an older copy, or "+joinAnew,
 			join(dir, name), join(dir, idName))

@@ -104,6 +104,9 @@ func (m *metaPage) getState(b []byte) bool {
 
 // decodeMeta reads a slot. Foreign bytes give an error, never a panic.
 func decodeMeta(b []byte) (metaPage, error) {
+	if bytes.HasPrefix(b, []byte("ToKyO CaBiNeT")) {
+		return metaPage{}, ErrOCaml
+	}
 	if len(b) < PageSize {
 		return metaPage{}, fmt.Errorf("%w: a meta page of %d bytes", ErrDamaged, len(b))
 	}
@@ -247,6 +250,8 @@ func (m *metas) unusable() error {
 	switch {
 	case m.slots[0].ckpt != 0 || m.slots[1].ckpt != 0:
 		return nil
+	case errors.Is(err, ErrOCaml):
+		return err
 	case errors.Is(err, ErrForeign):
 		return fmt.Errorf("%w; check which file the configuration names, and move this one away", err)
 	default:

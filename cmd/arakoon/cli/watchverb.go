@@ -10,6 +10,8 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strconv"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -33,7 +35,8 @@ or a piece of the content, and the place from which --from goes on behind it.
 
 --exec runs COMMAND with sh for each row instead, one at a time. It gets ARAKOON_CHANGE (set,
 delete, delete-prefix or reset), ARAKOON_KEY and ARAKOON_INSTANCE as the table shows them, and
-the value as its input. If it fails the watch ends, and says from where to go on.`,
+the value as its input. If it fails the watch ends. It goes on from the place that it
+prints, which is before the whole instance: a command may run twice for one change.`,
 		Example: `  arakoon watch config/
   arakoon watch config/ --output json --from "$place"
   arakoon watch config/ --exec 'echo "$ARAKOON_CHANGE $ARAKOON_KEY $(cat)"'`,
@@ -46,6 +49,9 @@ the value as its input. If it fails the watch ends, and says from where to go on
 			place, err := client.ParsePlace(from)
 			if err != nil {
 				return &usageError{"--from: " + err.Error()}
+			}
+			if command == "" && cmd.Flags().Changed("exec") {
+				return &usageError{"--exec: the command is empty"}
 			}
 			w := &prefixWatch{app: a, prefix: prefix, command: command}
 			w.place.Store(&place)
@@ -177,24 +183,36 @@ func (w *prefixWatch) eachRow(b client.Batch, do func(watchRow) error) (err erro
 
 // print writes a batch at once. The columns have fixed widths, since later rows are not known yet.
 func (w *prefixWatch) print(b client.Batch, header bool) error {
-	format := "%s\t%s\t%s\t%s"
-	if w.app.flags.output == outputTable {
-		format = "%-10s  %-13s  %-24s  %s"
-	}
-	out := bufio.NewWriter(w.app.stdout)
-	line := func(cells ...any) error {
-		_, err := fmt.Fprintf(out, "%s\n", bytes.TrimRight(fmt.Appendf(nil, format, cells...), " "))
-		return err
-	}
+	table, out := w.app.flags.output == outputTable, bufio.NewWriter(w.app.stdout)
 	if header {
-		_ = line("INSTANCE", "CHANGE", "KEY", "VALUE") // an error shows at Flush
+		fmt.Fprintf(out, watchColumns+"%-24s  %s\n", "INSTANCE", "CHANGE", "KEY", "VALUE") // an error shows at Flush
 	}
-	return cmp.Or(w.eachRow(b, func(r watchRow) error {
-		if r.value == nil {
-			return line(r.instance, r.change, r.key, "")
+	return cmp.Or(w.eachRow(b, func(r watchRow) (err error) {
+		value := ""
+		if r.value != nil {
+			value = w.app.show(r.value)
 		}
-		return line(r.instance, r.change, r.key, w.app.show(r.value))
+		switch {
+		case !table:
+			_, err = fmt.Fprintf(out, "%s\t%s\t%s\t%s\n", r.instance, r.change, r.key, value)
+		case r.value == nil:
+			_, err = fmt.Fprintf(out, watchColumns+"%s\n", r.instance, r.change, inColumn(r.key))
+		default:
+			_, err = fmt.Fprintf(out, watchColumns+"%-24s  %s\n", r.instance, r.change, inColumn(r.key), inColumn(value))
+		}
+		return err
 	}), out.Flush())
+}
+
+// watchColumns is the format of the instance and the change in the table.
+const watchColumns = "%-10s  %-13s  "
+
+// inColumn quotes a cell whose blanks at either end would look like padding.
+func inColumn(cell string) string {
+	if strings.Trim(cell, " ") != cell {
+		return strconv.Quote(cell)
+	}
+	return cell
 }
 
 // object is a batch as the admin port has it, too.
@@ -215,13 +233,16 @@ func (w *prefixWatch) execute(ctx context.Context, r watchRow) error {
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", w.command)
 	cmd.Env = append(os.Environ(), "ARAKOON_INSTANCE="+r.instance, "ARAKOON_CHANGE="+r.change, "ARAKOON_KEY="+r.key)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(r.value), w.app.stdout, w.app.stderr
-	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, commandGrace
+	cmd.Cancel, cmd.WaitDelay = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }, commandGrace
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that what it has started ends with it
 	switch err := cmd.Run(); {
 	case err == nil, errors.Is(err, exec.ErrWaitDelay): // it has left a process behind, which has its input
 		return nil
 	case isClosedPipe(w.app.stdout):
 		return errNobodyReads
+	case errors.Is(err, syscall.E2BIG):
+		return fmt.Errorf("the key %.100s... is too long for a command's environment: delete it, or read --output json", r.key)
 	default:
-		return fmt.Errorf("the command of --exec has failed for %s %s: %w", r.change, r.key, err)
+		return fmt.Errorf("the command of --exec has failed for %s %.100s: %w", r.change, r.key, err)
 	}
 }
