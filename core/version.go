@@ -21,7 +21,8 @@ import "fmt"
 //	4  users and roles: updates with their caller's name, changes of users; stores and
 //	   snapshots hold them
 //	5  user functions: nodes say which they have; in a KindBatch5 calls have a bound, and
-//	   a node that lacks the function stops
+//	   a node that lacks the function stops. Features: the update that enables one, the updates of the
+//	   revised key space, and a second tree in stores and snapshots
 const (
 	OldestVersion = Version - 1
 	// Version is the newest that this build speaks.

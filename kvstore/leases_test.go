@@ -261,6 +261,8 @@ func (h *holder) hear(a replica.Answer) {
 }
 
 // V9.
+//
+// Limit: leases that end in one update
 func TestLease_ManyEndInBoundedStepsAndOtherUpdatesPass(t *testing.T) {
 	const leases, keysEach = 3000, 2
 	c := newRevisedCluster(t, keeper.Retention{})

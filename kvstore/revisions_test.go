@@ -241,6 +241,7 @@ func TestRevised_AnEarlierMastersUpdateIsVoid(t *testing.T) {
 	require.ErrorIs(t, err, revised.ErrLeaseNotFound)
 }
 
+// Limit: what the updates of etcd's clients in one batch write, and return
 func TestRevised_OneInstanceHasBoundedWritesAndResults(t *testing.T) {
 	s := New(Options{})
 	applyValue(s, updatesValue(enableRevisions, envelope(revised.Put{Key: "k", Value: make([]byte, revised.MaxValueBytes)})))

@@ -1,6 +1,8 @@
 package keeper
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/tidwall/btree"
@@ -33,6 +35,15 @@ func (l *lease) length() time.Duration { return time.Duration(l.TTL) * time.Seco
 
 func (l *lease) margin() time.Duration { return l.length() / driftDivisor }
 
+func (l *lease) endIn(now core.Time, left time.Duration) { l.deadline = later(now, left+l.margin()) }
+
+func compareDeadlines(a, b *lease) int {
+	if a.deadline != b.deadline {
+		return cmp.Compare(a.deadline, b.deadline)
+	}
+	return cmp.Compare(a.ID, b.ID)
+}
+
 func (l *lease) remaining(now core.Time) time.Duration {
 	return max(0, max(l.deadline, now).Sub(now)-l.margin())
 }
@@ -48,7 +59,7 @@ type leases struct {
 }
 
 func newLeases() leases {
-	sooner := func(a, b *lease) bool { return a.deadline < b.deadline || a.deadline == b.deadline && a.ID < b.ID }
+	sooner := func(a, b *lease) bool { return compareDeadlines(a, b) < 0 }
 	return leases{byDeadline: btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true}), expiring: map[revised.LeaseRef]bool{}}
 }
 
@@ -101,7 +112,7 @@ func (ls *leases) remove(l *lease) {
 
 func (ls *leases) setDeadline(now core.Time, l *lease, left time.Duration) {
 	ls.byDeadline.Delete(l)
-	l.deadline = later(now, left+l.margin())
+	l.endIn(now, left)
 	ls.byDeadline.Set(l)
 }
 
@@ -110,16 +121,21 @@ func (ls *leases) setDeadline(now core.Time, l *lease, left time.Duration) {
 func (ls *leases) restart(now core.Time, clock int64) {
 	ls.tickAt = now.Add(tickPeriod)
 	ls.toRenew.Clear() // keep-alives that still wait come again
-	ls.byID.Scan(func(_ int64, l *lease) bool {
+	all := ls.byDeadline.Items()
+	for _, l := range all {
 		switch used := min(max(0, clock-l.GrantedAt-1), l.TTL); {
 		case ls.expiring[l.Ref()]:
 		case l.Renewed:
-			ls.setDeadline(now, l, l.length())
+			l.endIn(now, l.length())
 		default:
-			ls.setDeadline(now, l, l.length()-time.Duration(used)*tickPeriod)
+			l.endIn(now, l.length()-time.Duration(used)*tickPeriod)
 		}
-		return true
-	})
+	}
+	slices.SortFunc(all, compareDeadlines) // much faster than moving each, and the node's loop waits
+	ls.byDeadline.Clear()
+	for _, l := range all {
+		ls.byDeadline.Load(l)
+	}
 }
 
 // keepAlive extends a lease, and reports whether every later master will honour that.

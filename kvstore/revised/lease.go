@@ -38,6 +38,7 @@ func (s *state) grant(g Grant) Lease {
 	}
 	_, taken := s.lease(l.ID)
 	s.refuse(refuseIf(taken, ErrLeaseExists))
+	s.refuse(refuseIf(s.counters.Leases > MaxLeases, ErrTooManyLeases))
 	s.leases.Set(l.ID, &l)
 	return l
 }

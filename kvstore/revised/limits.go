@@ -29,6 +29,10 @@ const (
 	MaxLeaseBytes = MaxChangeBytes
 )
 
+// MaxLeases bounds the leases that exist at a time. Every node has them in memory, and a new master
+// visits them all before it goes on.
+const MaxLeases = 1 << 18
+
 // MaxQueryReadBytes is MaxReadBytes for a query, for which no update waits.
 const MaxQueryReadBytes = 16 << 30
 

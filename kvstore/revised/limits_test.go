@@ -41,6 +41,17 @@ func TestLargeValues_MeetTheLimits(t *testing.T) {
 	require.Less(t, m.counters(t).HistoryBytes, int64(2<<20))
 }
 
+// Limit: leases at a time
+func TestManyLeases_MeetTheLimit(t *testing.T) {
+	m := &memory{}
+	for id := range int64(MaxLeases) {
+		Execute(m, Encode(Grant{ID: 1 + id}))
+	}
+	m.refuses(t, Grant{}, ErrTooManyLeases)
+	m.must(t, Revoke{ID: MaxLeases})
+	m.must(t, Grant{})
+}
+
 func TestManyKeys_MeetTheLimits(t *testing.T) {
 	m := &memory{}
 	m.must(t, Grant{ID: 1})

@@ -83,6 +83,7 @@ const (
 	ErrTooMuchWork
 	ErrResultTooLarge
 	ErrLeaseFull
+	ErrTooManyLeases
 	// ErrUnreadable: Reader.Err has failed, or an entry isn't what this package writes. Other nodes
 	// may have executed the update, so a node must not go on after Execute has given this.
 	ErrUnreadable
@@ -106,6 +107,7 @@ var errorTexts = [...]string{
 	ErrTooMuchWork:       "the request reads or changes too much at once: use smaller ranges",
 	ErrResultTooLarge:    "the answer is too large: use a limit or smaller ranges",
 	ErrLeaseFull:         "the lease has too many keys or bytes: use another one",
+	ErrTooManyLeases:     "the cluster has too many leases: revoke some, or let keys share one",
 	ErrUnreadable:        "the store can't be read",
 }
 
