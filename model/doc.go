@@ -28,6 +28,8 @@
 // Where the instances of the operations are known ([Checker.Follow]),
 // [Checker.Judge] lets the search try their order first.
 //
+// The revised key space has a model of its own, package revisions.
+//
 // Reading order: model.go, update.go, query.go; with users: store.go, users.go,
 // allowed.go; then history.go, partition.go, linear.go, contradiction.go; follow.go, along.go.
 package model

@@ -104,13 +104,13 @@ var BareThemes = []theme{
 	}},
 	{"bare members", bareMembers},
 	{"bare revisions", func(o *Options, s *choice.Stream) { // with locks and watchers, in stores that come from checkpoints and snapshots
-		o.calm(choice.Pick(s, FaultRestart, FaultPower, FaultPowerAll), choice.Pick(s, FaultIsolate, FaultIsolateMaster, FaultPauseMaster, FaultDropMaster))
+		o.calm(FaultRestart, FaultIsolate, FaultOutrun, choice.Pick(s, FaultPower, FaultPowerAll), choice.Pick(s, FaultIsolateMaster, FaultPauseMaster, FaultDropMaster))
 		o.Lease, o.Leases, o.Ops, o.Revisions = choice.Pick(s, 200*time.Millisecond, time.Second), 6, 5, 2
 		o.Delay, o.Sync, o.Lose = choice.Pick(s, "local", "lan"), choice.Pick(s, "fast", "disk"), choice.Pick(s, 0, 0, 100_000)
 		if s.Below(3) > 0 {
 			o.shortLog()
 		}
-		o.FreezeEntries, o.Vacuum, o.Chunk = choice.Pick(s, 50, 200), choice.Pick(s, 0, 1), choice.Pick(s, 0, 4_000)
+		o.FreezeEntries, o.Vacuum, o.Chunk = choice.Pick(s, 20, 100), choice.Pick(s, 0, 1), choice.Pick(s, 0, 4_000)
 	}},
 }
 

@@ -138,6 +138,21 @@ var (
 	BugFunctionsUntold    = bug("functions-untold", "seed 30", "told-once", "what a user function writes is not told to watchers")
 	BugWatchWithoutMaster = bug("watch-without-master", "scenario watcher-moves", "", "a node that hears no master keeps its watchers")
 
+	// Revisions, old states, watchers and locks.
+	BugNoopCounts          = bug("noop-counts", "seed 110000000000001", "revised-answers", "a delete that finds no key adds a revision")
+	BugBatchSharesRevision = bug("batch-shares-revision", "seed 110000000000001", "revised-answers", "all updates of an instance count on from the revision before it")
+	BugRunSkipped          = bug("run-skipped", "seed 110000000000002", "revised-answers", "an old read leaves out the run of its revision")
+	BugOldReadSeesNew      = bug("old-read-sees-new", "seed 110000000000001", "revised-answers", "an old read has keys that were made later")
+	BugBoundaryDropped     = bug("boundary-dropped", "seed 110000000000003", "revised-events", "a compaction drops the events of its own revision")
+	BugResumeSkipsOne      = bug("resume-skips-one", "seed 110000000000002", "revised-events", "a watch begins one revision too late")
+	BugRevisionSplit       = bug("revision-split", "seed 110000000000006", "revised-events", "a batch ends within a revision")
+	BugPreviousFromNow     = bug("previous-from-now", "seed 110000000000002", "revised-events", "an event's previous value is the key's present one")
+	BugProgressFromStore   = bug("progress-from-store", "seed 110000000000001", "revised-events", "progress is the store's revision, though events are still to come")
+	BugFutureWatchEarly    = bug("future-watch-early", "seed 110000000000001", "revised-events", "a watch from a future revision begins at once")
+	BugOpenWatchSleeps     = bug("open-watch-sleeps", "seed 110000000000010", "revised-events", "the index takes a span without end for one that ends early")
+	BugFenceReadsOldView   = bug("fence-reads-old-view", "seed 110000000000001", "fence-holds", "a comparison of create revisions also holds if it held a while ago")
+	BugTokenFromVersion    = bug("token-from-version", "seed 110000000000001", "fence-holds", "a key's create revision is its version")
+
 	// The simulator.
 	BugMapRange = bug("map-range", "hunt smoke:1 --seeds 20 --again 1 --out=", "deterministic", "a turn takes its inputs in the order of a map")
 
