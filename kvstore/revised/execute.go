@@ -53,6 +53,8 @@ func (s *state) perform(request Request) (result Result) {
 		result = s.getLease(r)
 	case ListLeases:
 		result.Leases = s.listLeases()
+	default:
+		s.refuse(ErrMalformed)
 	}
 	result.Revision = s.revision()
 	return result

@@ -64,7 +64,7 @@ func FootprintOf(r Reader, request Request) (f Footprint) {
 			f.Admin = true
 		case Renewed, Expire, Tick:
 			f.Master = true
-		case Grant, ListLeases:
+		default: // Grant and ListLeases name no key
 		}
 	})
 	return f

@@ -11,6 +11,7 @@ import (
 
 var mebibyte = make([]byte, 1<<20-16) // with its key a little less
 
+// Limit: one update of etcd's clients
 func TestLargeValues_MeetTheLimits(t *testing.T) {
 	m := &memory{}
 	m.must(t, Grant{ID: 1})
@@ -52,6 +53,7 @@ func TestManyLeases_MeetTheLimit(t *testing.T) {
 	m.must(t, Grant{})
 }
 
+// Limit: keys on one lease
 func TestManyKeys_MeetTheLimits(t *testing.T) {
 	m := &memory{}
 	m.must(t, Grant{ID: 1})
