@@ -80,7 +80,11 @@ func TestOptionsOfSeedsGiveWay(t *testing.T) {
 func TestSwarmReachesEverything(t *testing.T) {
 	var all FaultSet
 	seen := map[string]map[string]bool{}
+	seeds := WithBare(0)
 	for seed := range uint64(500) {
+		seeds = append(seeds, seed)
+	}
+	for _, seed := range seeds {
 		o := Swarm(seed)
 		all |= o.Faults
 		for _, f := range Fields {
