@@ -24,7 +24,7 @@ const (
 // that want more wait, and the connection that holds most is closed once it has had its time.
 type budget struct {
 	capacity int64
-	used     atomic.Int64
+	used     atomic.Int64 // beyond sparedBytes, so an exhausted budget always has a connection to close
 
 	mu    sync.Mutex
 	large map[*share]time.Time // the shares above sparedBytes, and since when they are
@@ -65,7 +65,7 @@ func (a *share) clear(ended bool) {
 // set changes the count. The caller holds mu.
 func (a *share) set(bytes int) {
 	b, wasLarge := a.budget, a.bytes > sparedBytes
-	b.used.Add(int64(bytes - a.bytes))
+	b.used.Add(int64(max(bytes, sparedBytes) - max(a.bytes, sparedBytes)))
 	if a.bytes = bytes; wasLarge == (bytes > sparedBytes) {
 		return
 	}

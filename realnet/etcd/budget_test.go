@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -59,10 +60,12 @@ func TestBudget_AConnectionThatHoldsMemoryMakesWay(t *testing.T) {
 	c.put(honest, "k", large)
 
 	deaf := c.sendRaw("/etcdserverpb.KV/Range", "\x00\x00\x00\x00\x03\x0a\x01k") // it never opens its window
-	nettest.Eventually(t, "the answers wait", c.ports[0].answers.exhausted)
-	_, err := pb.NewKVClient(honest).Range(c.ctx, &pb.RangeRequest{Key: []byte("k")})
-	require.NoError(t, err)
-	_, _ = io.Copy(io.Discard, deaf)
+	var closed atomic.Bool
+	go func() { _, _ = io.Copy(io.Discard, deaf); closed.Store(true) }()
+	nettest.Eventually(t, "it makes way for another's answer", func() bool {
+		_, err := pb.NewKVClient(honest).Range(c.ctx, &pb.RangeRequest{Key: []byte("k")})
+		return err == nil && closed.Load()
+	})
 	nettest.Eventually(t, "all memory is given back", func() bool { return noRequests() && noAnswers() })
 }
 

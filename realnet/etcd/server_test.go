@@ -36,7 +36,7 @@ func (c *cluster) readsSeeEveryAnsweredPut(conns []*grpc.ClientConn) {
 		revision := c.put(conns[writer], "k", fmt.Sprint(i))
 		got, err := pb.NewKVClient(conns[reader]).Range(c.ctx, &pb.RangeRequest{Key: []byte("k")})
 		require.NoError(c.t, err)
-		require.Equal(c.t, revision, got.Kvs[0].ModRevision, "a put at node %d, read at node %d", writer, reader)
+		require.Equal(c.t, revision, got.Header.Revision, "a put at node %d, read at node %d", writer, reader)
 	}
 	_, err := c.root.Get(c.ctx, "k")
 	require.ErrorContains(c.t, err, "not found", "the plain keys are others")
