@@ -36,7 +36,7 @@ func (c *cluster) readsSeeEveryAnsweredPut(conns []*grpc.ClientConn) {
 		revision := c.put(conns[writer], "k", fmt.Sprint(i))
 		got, err := pb.NewKVClient(conns[reader]).Range(c.ctx, &pb.RangeRequest{Key: []byte("k")})
 		require.NoError(c.t, err)
-		require.Equal(c.t, revision, got.Kvs[0].ModRevision, "a put at node %d, read at node %d", writer, reader)
+		require.Equal(c.t, revision, got.Header.Revision, "a put at node %d, read at node %d", writer, reader)
 	}
 	_, err := c.root.Get(c.ctx, "k")
 	require.ErrorContains(c.t, err, "not found", "the plain keys are others")
@@ -140,7 +140,7 @@ func (c *cluster) aLostMajorityIsToldApart(conns []*grpc.ClientConn) {
 func TestWatch_ProgressComesAfterEveryEventBelowIt(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{})
 	conn, newest := c.dial(0, "root"), int64(0)
-	for range 12 { // several rounds
+	for range 48 { // so many rounds that the request is taken up between two
 		newest = c.put(conn, "k", strings.Repeat("v", roundBytes/4))
 	}
 	w := c.watch(conn)
