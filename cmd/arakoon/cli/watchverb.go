@@ -29,14 +29,14 @@ func (a *app) watchVerb() *cobra.Command {
 		Use:   "watch PREFIX",
 		Short: "print what a prefix holds, and then every change to it",
 		Long: `Print what PREFIX holds, and then every change to it, in order, until ctrl-C. When a node
-fails the watch goes on at another; --timeout counts only for the first. A row "reset" says
-that the content begins anew. With --output json each line has all changes of one instance,
-or a piece of the content, and the place from which --from goes on behind it.
+fails the watch goes on at another; --timeout counts only for the first. A row "reset"
+says that the content begins anew. With --output json each line has all changes of one
+instance, or a piece of the content, and the place from which --from goes on behind it.
 
---exec runs COMMAND with sh for each row instead, one at a time. It gets ARAKOON_CHANGE (set,
-delete, delete-prefix or reset), ARAKOON_KEY and ARAKOON_INSTANCE as the table shows them, and
-the value as its input. If it fails the watch ends. It goes on from the place that it
-prints, which is before the whole instance: a command may run twice for one change.`,
+--exec runs COMMAND with sh for each row instead, one at a time. It gets ARAKOON_CHANGE
+(set, delete, delete-prefix or reset), ARAKOON_KEY and ARAKOON_INSTANCE as the table shows
+them, and the value as its input. If it fails the watch ends. The place that it prints
+then is before the whole instance: a command may run twice for one change.`,
 		Example: `  arakoon watch config/
   arakoon watch config/ --output json --from "$place"
   arakoon watch config/ --exec 'echo "$ARAKOON_CHANGE $ARAKOON_KEY $(cat)"'`,
