@@ -38,14 +38,16 @@ build: ## bin/arakoon and the other commands
 # where no goroutine is. make lint holds the packages below the hosts to that; the
 # few tests there that start some have Beside in their names. With TINY the rest runs
 # anew, for it is the servers that read it, which Go's cache of results doesn't see.
+# The commands start hundreds of processes, so they have the detector at night only.
 # What make lint does isn't done again. Tests of sockets and processes mostly wait: the
 # others, which only compute, run beside them and let them go first.
 .PHONY: test
-test: ## all tests; with the race detector where there are goroutines
+test: ## all tests; those of server and client with the race detector (RACE=1: those of the commands too)
 	@command -v java >/dev/null || echo "test leaves out: TLC on one small model (no Java here; make tla needs it too)"
 	@$(STEP) test sh -c 'status=0; \
 	  GOGC=400 nice $(GO) test -vet=off -timeout 20m ./core/... ./kvstore/... ./sim/... ./model/... ./cmd/arakoon-sim/... ./cmd/mutation/... ./cmd/tla & \
-	  GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race $(if $(TINY),-count=1) -timeout 20m ./realnet/... ./cmd/arakoon/... ./cmd/arakoon-lab/... || status=1; \
+	  GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race $(if $(TINY),-count=1) -timeout 20m ./realnet/... || status=1; \
+	  GORACE=atexit_sleep_ms=0 $(GO) test -vet=off $(if $(RACE),-race) $(if $(TINY),-count=1) -timeout 20m ./cmd/arakoon/... ./cmd/arakoon-lab/... || status=1; \
 	  $(GO) test -vet=off -race -run Beside $$(grep -rl "^func Test.*Beside" --include=*_test.go core kvstore sim model | xargs -n1 dirname | sort -u | sed "s,^,./,") || status=1; \
 	  wait $$! || status=1; exit $$status'
 
@@ -360,7 +362,7 @@ nightly: ## what takes long, all of it, whatever fails: hunts, power, mutants, t
 status: ## runs targets and writes their last lines into docs/status.md (WHAT='demo "hunt FOR=10m"')
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
-NIGHTLY = lint regress "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds simtest test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
+NIGHTLY = lint "test RACE=1" regress "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds simtest test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
 	etcd-judge etcd-watchers etcd-locks etcd-speed etcd-steady \
 	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade functions heal members watch watch-cost tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites import client-module package fuzz
 

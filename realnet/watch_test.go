@@ -170,7 +170,9 @@ func TestWatch_HasSlotsOfItsOwn(t *testing.T) {
 		require.Nil(t, ask())
 	}
 	require.ErrorContains(t, ask(), "has 3 watchers, and takes no more")
-	require.NoError(t, tr.client.Set(patient(t), "key", nil))
+	writer := nettest.Connect(t, s.ClientAddrs()[0]) // a Client opens several connections, which would evict each other
+	writer.Send(wire.AppendUpdate(nil, command.Set{Key: "key"}))
+	require.Nil(t, writer.Receive(wire.OpSet).Err)
 	require.Equal(t, 3, s.service.WatchStats().Watchers)
 }
 

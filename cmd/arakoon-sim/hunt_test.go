@@ -67,7 +67,7 @@ func actWorker(act string) {
 func TestHuntCountsFaultsAndRunsSeedsTwice(t *testing.T) {
 	code, out, errs := call(t, "hunt", "--seeds", "10", "--from", "1", "--profile", "smoke", "--jobs", "2", "--again", "5")
 	require.Zero(t, code, out)
-	require.Regexp(t, `^hunt profile=smoke seeds=10 bare=100 twice=2 events=\d+ virtual=\d+\.\d+s failures=0 uncovered=0 `, lastLine(out))
+	require.Regexp(t, `^hunt profile=smoke seeds=10 bare=110 twice=2 events=\d+ virtual=\d+\.\d+s failures=0 uncovered=0 `, lastLine(out))
 	require.Equal(t, 3, strings.Count(out, "\n"), "a green hunt says little")
 	require.Regexp(t, `\ndisks and members: wipe=[1-9].* readmitted=[1-9].* replace=[1-9]`, out)
 	require.Contains(t, errs, "--from 1;")

@@ -41,8 +41,8 @@ func transcript(t *testing.T, heading string) (all []typed) {
 // steady leaves out of an output what differs from run to run: instances, disks, dates, progress, blanks;
 // and the majority between two added nodes, for the master may add the second one by itself meanwhile.
 func steady(output string) string {
-	output = regexp.MustCompile(`\d of \d(\n\S+ votes since)`).ReplaceAllString(output, "$1")
 	output = regexp.MustCompile(`(?m)instance \d+|^\d+  |until [-\d]{10}|\b[0-9a-f]{8}\b|^waiting: .*\n| +$`).ReplaceAllString(output, "")
+	output = regexp.MustCompile(`\d of \d(\n\S+ votes since)`).ReplaceAllString(output, "$1")
 	return regexp.MustCompile(` +`).ReplaceAllString(output, " ")
 }
 
