@@ -197,7 +197,7 @@ func (t *torture) remove(name string, l loss) error {
 	}
 	for _, f := range files {
 		path, gone := filepath.Join(node.Home, f.Name()), l.log
-		if f.Name() == filepath.Base(node.StoreFile()) {
+		if f.Name() == filepath.Base(node.StoreFile()) || f.Name() == "head.db" { // a node would start from that copy
 			gone = l.store
 		}
 		if !gone || path == t.cluster.LogPath(name) || path == t.cluster.OutputPath(name) {
