@@ -44,7 +44,8 @@ func (s *seeded) quiet() bool { return s.stopped || s.setups > 0 }
 func (c *Cluster) beginSeeded() {
 	s := &c.seeded
 	s.random = choice.NamedStream(c.seed, "simtest/faults")
-	s.kinds = Faults(s.random.Next()|s.random.Next()) & AllFaults &^ c.cfg.Without
+	some, more := s.random.Next(), s.random.Next() // each kind is in three seeds of four
+	s.kinds = Faults(some|more) & AllFaults &^ c.cfg.Without
 	s.every, s.percent = c.cfg.Lease*choice.Pick[time.Duration](s.random, 2, 4, 8), choice.Pick(s.random, 5, 15, 40)
 	c.scheduleFault()
 }
