@@ -95,7 +95,7 @@
 //     over the tree), rangesums.go.
 //   - A read: view.go, query.go, cursor.go (the merging iterator), emptyranges.go.
 //   - Both: users.go (what the caller may do).
-//   - The revised key space: revisions.go (the gate, updates, roles), revisedmap.go (the second map).
+//   - The revised key space: revisions.go (the gate, updates, roles), revisedmap.go (the second map), restore.go.
 //   - Durability: checkpoint.go, meta.go, digest.go.
 //   - Snapshots: export.go, import.go, copy.go (backups and head.db).
 //   - Figures and the need for disk space: stats.go.

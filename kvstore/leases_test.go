@@ -1,6 +1,7 @@
 package kvstore
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -313,4 +314,16 @@ func TestCompaction_ByBytesOrNever(t *testing.T) {
 		c.pass(time.Second)
 		require.Equal(t, map[int64]int64{1000: 9, -1: 2}[keep], c.counters().Compacted)
 	}
+}
+
+func TestLease_OfARestoreIsWholeWhenThatHasFinished(t *testing.T) {
+	c := newTestCluster(t, 3, 0, Options{Functions: WithRestore(nil)})
+	for i, p := range []revised.Part{{}, {Leases: []revised.Lease{{ID: 1, TTL: 5}}}, {Last: true}} {
+		c.pass(8 * time.Second)
+		p.ID, p.Number, p.Revision = 1, int64(i), 100
+		a := c.submit(command.UserFunction{Name: RestoreFunction, Arg: command.Some(revised.EncodePart(p))})
+		require.NoError(t, cmp.Or(a.Err, ResultOf(a.Result).Err()))
+	}
+	require.Less(t, c.master().store.Applied(), core.Instance(10), "the master has proposed what is refused")
+	require.InDelta(t, 5.2, c.lastsFor(c.now).Seconds(), 0.2)
 }

@@ -82,6 +82,9 @@ func (k *Keeper) Observe(now core.Time) {
 	if k.notes.counters.Revision == 0 {
 		return
 	}
+	if k.counters.Restoring && !k.notes.counters.Restoring { // nobody could keep a lease alive until now
+		k.leases.restart(now, k.counters.Clock)
+	}
 	k.counters = k.notes.counters
 	k.notes.leases.Scan(func(_ int64, l revised.Lease) bool {
 		k.leases.observe(now, l)
@@ -101,7 +104,12 @@ func (k *Keeper) Lead(now core.Time, b core.Ballot) {
 }
 
 // Due implements core.Duties.
-func (k *Keeper) Due() core.Time { return min(k.leases.due(), k.compaction.due()) }
+func (k *Keeper) Due() core.Time {
+	if k.counters.Restoring { // every update would be refused, and be due again
+		return core.Never
+	}
+	return min(k.leases.due(), k.compaction.due())
+}
 
 // Updates implements core.Duties.
 func (k *Keeper) Updates(now core.Time) (updates [][]byte) {

@@ -65,6 +65,22 @@ func DecodeResult(encoded []byte) (r Result, err error) {
 	return r, nil
 }
 
+// EncodePart returns the encoding of a part with at most MaxSteps leases and entries.
+func EncodePart(p Part) []byte {
+	var c codec
+	c.part(&p)
+	return c.data
+}
+
+// decodePart returns the zero Part, which is not well formed, for what EncodePart didn't write.
+func decodePart(encoded []byte) (p Part) {
+	c := codec{data: encoded, reading: true, elements: MaxSteps}
+	if c.part(&p); !c.done() {
+		return Part{}
+	}
+	return p
+}
+
 // codec appends to data, or consumes it. After a failure it reads zeros.
 type codec struct {
 	data     []byte
@@ -282,4 +298,14 @@ func (c *codec) lease(l *Lease) {
 func (c *codec) counters(n *Counters) {
 	c.numbers(&n.Revision, &n.Compacted, &n.Clock, &n.Keys, &n.Leases, &n.Grants, &n.HistoryBytes,
 		&n.oldest, &n.runFirst, &n.runBytes)
+	if n.Restoring || c.reading && len(c.data) > 0 { // the byte is there only during a restore
+		c.flags(&n.Restoring)
+	}
+}
+
+func (c *codec) part(p *Part) {
+	c.numbers(&p.ID, &p.Number, &p.Revision)
+	c.flags(&p.Last)
+	list(c, &p.Leases, (*codec).lease)
+	list(c, &p.Entries, (*codec).entry)
 }

@@ -7,16 +7,24 @@ func (s *state) commit(space Space, before Counters) {
 		s.writeCurrent(space, c)
 		s.writeHistory(space, c, place)
 	}
+	s.writeLeases(space)
+	s.writeRuns(space, before)
+	if s.counters != before {
+		s.writeCounters(space)
+	}
+}
+
+func (s *state) writeCounters(space Space) {
+	c := codec{data: make([]byte, 0, 48)}
+	c.counters(&s.counters)
+	space.Set(countersKey, c.data)
+}
+
+func (s *state) writeLeases(space Space) {
 	s.leases.Scan(func(id int64, l *Lease) bool {
 		writeLease(space, id, l)
 		return true
 	})
-	s.writeRuns(space, before)
-	if s.counters != before {
-		c := codec{data: make([]byte, 0, 48)}
-		c.counters(&s.counters)
-		space.Set(countersKey, c.data)
-	}
 }
 
 func (s *state) writeCurrent(space Space, c *change) {

@@ -19,4 +19,5 @@
 //   - Reading: state.go, past.go (old states), range.go, query.go.
 //   - Writing: execute.go, txn.go, commit.go, lease.go, runs.go (history and compaction).
 //   - Watching: watcher.go, index.go.
+//   - Into another cluster: restore.go.
 package revised

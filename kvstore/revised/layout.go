@@ -16,6 +16,7 @@ const (
 	runsPrefix     = "\x06" // run, then one of:
 	endedTag       = "\x01" //   escaped key, revision -> the version that ended at that revision
 	eventTag       = "\x02" //   revision, place in it -> kind and key of an event
+	restoreKey     = "\x07" // -> the ID of the newest restore, and the number of its next part
 )
 
 // The kinds of a stored event.

@@ -55,6 +55,7 @@ type Counters struct {
 	Leases       int64
 	Grants       int64 // the Serial of the newest lease
 	HistoryBytes int64 // of the old versions and events that are stored
+	Restoring    bool  // a restore has begun, and its last Part has not come
 
 	oldest   int64 // the first revision of the oldest run
 	runFirst int64 // the first revision of the open run
@@ -87,6 +88,9 @@ const (
 	// ErrUnreadable: Reader.Err has failed, or an entry isn't what this package writes. Other nodes
 	// may have executed the update, so a node must not go on after Execute has given this.
 	ErrUnreadable
+	ErrRestoring
+	ErrNotEmpty      // of a Part only
+	ErrPartOutOfTurn // of a Part only
 )
 
 var errorTexts = [...]string{
@@ -109,6 +113,9 @@ var errorTexts = [...]string{
 	ErrLeaseFull:         "the lease has too many keys or bytes: use another one",
 	ErrTooManyLeases:     "the cluster has too many leases: revoke some, or let keys share one",
 	ErrUnreadable:        "the store can't be read",
+	ErrRestoring:         "a restore of etcd's keys has not finished: wait for arakoon load, or run it again",
+	ErrNotEmpty:          "the cluster has keys or leases of etcd's clients already: load into a new one, or first delete and revoke them all",
+	ErrPartOutOfTurn:     "another restore has begun meanwhile",
 }
 
 // Error implements error.

@@ -31,11 +31,15 @@ type change struct{ old, new Entry }
 func open(r Reader, mayRead, mayReturn int64) *state {
 	s := &state{reader: r, mayRead: mayRead, mayReturn: mayReturn, counters: Counters{Revision: 1, oldest: 1, runFirst: 1}}
 	if stored, found := s.get(countersKey); found {
-		c := codec{data: stored, reading: true}
-		c.counters(&s.counters)
-		s.expect(c.done())
+		s.parseCounters(stored)
 	}
 	return s
+}
+
+func (s *state) parseCounters(stored []byte) {
+	c := codec{data: stored, reading: true}
+	c.counters(&s.counters)
+	s.expect(c.done())
 }
 
 func (s *state) refuse(refusal Error) {

@@ -144,8 +144,22 @@ func Rescue(d disk.Disk, path string, begin func(Meta), fn func(key, value []byt
 	if fn == nil {
 		return nil
 	}
+	return o.rescue(o.m.top, fn, damaged)
+}
+
+// RescueSecond is Rescue for the second tree.
+func RescueSecond(d disk.Disk, path string, fn func(key, value []byte) error, damaged func(error)) error {
+	o, err := inspect(d, path)
+	if err != nil {
+		return err
+	}
+	defer o.file.Close()
+	return o.rescue(o.m.second, fn, damaged)
+}
+
+func (o *inspection) rescue(t top, fn func(key, value []byte) error, damaged func(error)) error {
 	o.damaged = damaged
-	return o.walk(o.m.root.ref, o.m.height-1, func(page []byte, level int) error {
+	return o.walk(t.root.ref, t.height-1, func(page []byte, level int) error {
 		for i := 0; level == 0 && i < pageCount(page); i++ {
 			e := leafEntry(page, i)
 			key, err := o.f.fullKey(e.key, e.keyLen, e.blob)

@@ -130,7 +130,7 @@ type StorePage struct {
 	FailedReads   uint64   `json:"failed_reads"`  // that met a damaged page
 	Waits         bool     `json:"waits"`         // apply waits for the checkpoint being written
 	Upkeep        bool     `json:"upkeep"`        // pages are still to be freed, or the file made smaller, when there is time
-	Functions     []string `json:"functions"`     // the user functions of this build
+	Functions     []string `json:"functions"`     // the user functions of this build, and its own arakoon.restore
 }
 
 // DiskPage describes the free disk space.

@@ -21,6 +21,7 @@ var (
 	errFeatureOff     = status.Error(codes.FailedPrecondition, "arakoon: this cluster keeps no revisions yet. Next: arakoon feature enable revisions")
 	errStarting       = status.Error(codes.Unavailable, "arakoon: this node has just started, and doesn't know the users yet: ask another")
 	errNoState        = status.Error(codes.Unavailable, "arakoon: this node has no state that may be read: ask another")
+	errRestoring      = status.Error(codes.Unavailable, "arakoon: "+revised.ErrRestoring.Error())
 	errNoService      = status.Error(codes.Unimplemented, "arakoon: this service of etcd is not offered; for users and roles see arakoon user --help")
 )
 
@@ -40,6 +41,7 @@ var etcdErrors = []struct{ own, etcd error }{
 	{revised.ErrTTLTooLarge, rpctypes.ErrGRPCLeaseTTLTooLarge},
 	{revised.ErrRequestTooLarge, rpctypes.ErrGRPCRequestTooLarge},
 	{revised.ErrUnreadable, errNoState},
+	{revised.ErrRestoring, errRestoring},
 	{replica.ErrNoView, errNoState},
 	{replica.ErrNotMaster, rpctypes.ErrGRPCNotLeader}, // only a link gets it
 	{replica.ErrBusy, rpctypes.ErrGRPCRequestTooManyRequests},

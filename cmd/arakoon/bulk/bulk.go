@@ -56,11 +56,23 @@ func (w *Writer) Flush(ctx context.Context) error {
 
 // Apply executes steps that may be executed twice: it repeats them as long as their outcome is unknown.
 func (w *Writer) Apply(ctx context.Context, steps *client.Sequence) error {
+	return w.repeat(ctx, func(ctx context.Context) error { return w.Client.Apply(ctx, steps) })
+}
+
+// UserFunction is Apply for one call of a function.
+func (w *Writer) UserFunction(ctx context.Context, function string, argument []byte) error {
+	return w.repeat(ctx, func(ctx context.Context) error {
+		_, err := w.Client.UserFunction(ctx, function, client.Some(argument))
+		return err
+	})
+}
+
+func (w *Writer) repeat(ctx context.Context, update func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, w.Timeout)
 	defer cancel()
-	err := w.Client.Apply(ctx, steps)
+	err := update(ctx)
 	for errors.Is(err, client.ErrOutcomeUnknown) && ctx.Err() == nil {
-		err = w.Client.Apply(ctx, steps)
+		err = update(ctx)
 	}
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
@@ -174,17 +175,33 @@ func verifyStore(w io.Writer, f storeFile) error {
 	return nil
 }
 
-// warnOfRevisedKeys is for whatever takes only the plain keys of a state that has both kinds.
-const warnOfRevisedKeys = "warning: the store has the feature revisions, and the keys of etcd's clients are left out: this takes plain keys only"
+// walkRevised reads what can be read of a store's second tree, and reports each damaged page once.
+func walkRevised(f storeFile, damaged func(error)) revised.Walk {
+	enough, reported := errors.New("enough"), map[string]bool{}
+	return func(visit func(key string, value []byte) bool) error {
+		err := tree.RescueSecond(f, f.name, func(key, value []byte) error {
+			if !visit(string(key), value) {
+				return enough
+			}
+			return nil
+		}, func(err error) {
+			if !reported[err.Error()] {
+				reported[err.Error()] = true
+				damaged(err)
+			}
+		})
+		if errors.Is(err, enough) {
+			return nil
+		}
+		return err
+	}
+}
 
 // dumpAsArakoon is --dump-store: the counter first, then what Arakoon keeps beside
 // the keys and this store doesn't, then the entries if they are asked for. Of a damaged
 // store that is all that can be read: there may be no other one.
 func dumpAsArakoon(w, problems io.Writer, f storeFile, values bool) error {
 	begin := func(m tree.Meta) {
-		if m.TwoTrees && values {
-			fmt.Fprintln(problems, warnOfRevisedKeys)
-		}
 		counter := "None"
 		if m.Applied > 0 {
 			counter = fmt.Sprintf("Some (\"%d\")", m.Applied)
@@ -203,10 +220,14 @@ func dumpAsArakoon(w, problems io.Writer, f storeFile, values bool) error {
 		entry = d.entry
 	}
 	lost := 0
-	err := tree.Rescue(f, f.name, begin, entry, func(err error) {
+	damaged := func(err error) {
 		lost++
 		fmt.Fprintf(problems, "problem:%v\n", err)
-	})
+	}
+	err := tree.Rescue(f, f.name, begin, entry, damaged)
+	if err == nil && values {
+		err = d.revisedKeys(problems, walkRevised(f, damaged))
+	}
 	missing := ""
 	if lost > 0 {
 		missing = "what stood in damaged pages is missing"

@@ -8,11 +8,15 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/reviseddump"
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
 )
 
 // A dump is what load reads: one line per entry, key, tab, value. The line before the
 // entries says so, and in which form keys and values are; the line behind them says how
-// many they were. So a dump that was cut short is told from a whole one.
+// many they were. So a dump that was cut short is told from a whole one. The lines of package
+// reviseddump follow the plain entries, and count as entries.
 const dumpBegin = "# arakoon dump"
 
 var dumpEnd = regexp.MustCompile(`^# end of dump, (\d+) entries(; [^\t]*)?$`)
@@ -40,6 +44,19 @@ func (a *app) newDump(w io.Writer) (*dumpWriter, error) {
 func (d *dumpWriter) entry(key, value []byte) error {
 	d.entries++
 	_, err := fmt.Fprintf(d.w, "%s\t%s\n", d.show(key), d.show(value))
+	return err
+}
+
+// revisedKeys writes the lines for etcd's keys. Half of a restore must not pass for all of them.
+func (d *dumpWriter) revisedKeys(warnings io.Writer, walk revised.Walk) error {
+	err := reviseddump.Write(walk, func(line string) error {
+		d.entries++
+		_, err := fmt.Fprintln(d.w, line)
+		return err
+	})
+	if errors.Is(err, revised.ErrRestoring) {
+		_, err = fmt.Fprintln(warnings, "warning: the keys of etcd's clients are left out: their restore into this store had not finished")
+	}
 	return err
 }
 

@@ -10,11 +10,14 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/bulk"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/ocaml"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/reviseddump"
+	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -34,7 +37,12 @@ many entries there are: a dump that was cut short is refused.
 
 Entries are sent about a megabyte at a time. What the cluster holds besides stays. If
 it ends early, load the same file again: what was stored is stored once more.
---timeout counts for each megabyte.`,
+--timeout counts for each megabyte.
+
+The keys and leases of etcd's clients follow the plain entries, into a cluster that has
+none. That needs the role admin, and enables the feature revisions. The keys keep their
+revisions, history is gone, and the cluster goes on at a revision above all of the old
+one. It refuses etcd's clients until the last key is there.`,
 		Example: `  arakoon load /backup/ricky-1.db
   arakoon range --config old.ini --limit 0 --output plain > all.tsv
   arakoon load --config new.ini all.tsv`,
@@ -113,7 +121,9 @@ func (a *app) load(ctx context.Context, name string, in io.Reader, tell func(rea
 		return err
 	}
 	defer func() { _ = c.Close() }() // every answer that counts has been read
-	l := loader{Writer: bulk.Writer{Client: c, Timeout: a.flags.timeout}, a: a}
+	l := &loader{Writer: bulk.Writer{Client: c, Timeout: a.flags.timeout}, a: a}
+	l.etcd = reviseddump.Loader{Send: l.sendPart, Now: time.Now()}
+	defer l.reportEtcd()
 	text := bufio.NewReader(in)
 	if err := refuseBinaryInput(text); err != nil {
 		return fmt.Errorf("%s: %w; nothing is stored", name, err)
@@ -139,6 +149,8 @@ func (a *app) load(ctx context.Context, name string, in io.Reader, tell func(rea
 	err = l.Flush(ctx)
 	if err == nil && l.dump.inside {
 		err = errTruncatedDump
+	} else if err == nil {
+		err = l.etcd.Finish(ctx)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w; %d entries are stored", name, err, l.Stored)
@@ -171,6 +183,24 @@ type loader struct {
 	bulk.Writer
 	a    *app
 	dump dumpReader
+	etcd reviseddump.Loader
+}
+
+// sendPart stores the plain entries first, so that they don't depend on whether etcd's keys are refused.
+func (l *loader) sendPart(ctx context.Context, part []byte) error {
+	if err := l.Flush(ctx); err != nil {
+		return err
+	}
+	return l.UserFunction(ctx, kvstore.RestoreFunction, part)
+}
+
+func (l *loader) reportEtcd() {
+	switch e := &l.etcd; {
+	case e.Unfinished():
+		fmt.Fprintln(l.a.stderr, "warning: the cluster refuses etcd's clients until a load has finished. Next: load all of it again")
+	case e.Finished():
+		fmt.Fprintf(l.a.stderr, "restored for etcd's clients: %d keys, %d leases; revisions go on above %d\n", e.Keys, e.Leases, e.Revision())
+	}
 }
 
 // dumpHead is what --dump-store prints before the entries.
@@ -182,6 +212,9 @@ func (l *loader) addLine(ctx context.Context, line string) error {
 	}
 	if delimiter, err := l.dump.trackLine(l.a, line); delimiter {
 		return err
+	}
+	if reviseddump.IsLine(line) {
+		return l.etcd.ReadLine(ctx, line)
 	}
 	k, v, found := strings.Cut(line, "\t")
 	if !found {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/prove"
+	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/realnet/ini"
 )
 
@@ -30,7 +31,7 @@ the exit code is then 9. Nothing is changed. In a cluster without datacentres DA
 "", and the nodes are those whose directories are here.
 
 --dump writes that state to a file (- is standard output), as range does with --limit 0
---output plain. arakoon load stores it in another cluster.`,
+--output plain, and with the keys of etcd's clients. arakoon load stores it in another cluster.`,
 		Example: `  arakoon cluster prove west --config cluster.ini
   arakoon cluster prove west --config cluster.ini --dump west.tsv
   arakoon cluster prove west --config cluster.ini -o json
@@ -48,7 +49,7 @@ the exit code is then 9. Nothing is changed. In a cluster without datacentres DA
 			if err != nil {
 				return err
 			}
-			o.Functions = a.functions
+			o.Functions = kvstore.WithRestore(a.functions)
 			p, err := prove.Examine(o)
 			if err != nil {
 				return err
@@ -99,13 +100,13 @@ func (a *app) dumpState(ctx context.Context, path string, st *prove.State) error
 	if err != nil {
 		return err
 	}
-	if st.HasRevisedKeys() {
-		fmt.Fprintln(a.stderr, warnOfRevisedKeys)
-	}
 	w := bufio.NewWriter(to)
 	d, err := a.newDump(w)
 	if err == nil {
 		err = st.Entries(func(key string, value []byte) error { return d.entry([]byte(key), value) })
+	}
+	if err == nil {
+		err = d.revisedKeys(a.stderr, st.WalkRevised)
 	}
 	if err == nil {
 		err = errors.Join(d.end(""), w.Flush())

@@ -27,8 +27,15 @@ func (s *State) release() {
 	}
 }
 
-// HasRevisedKeys reports whether the state has a revised key space, which Entries leaves out.
-func (s *State) HasRevisedKeys() bool { return s.view.Revised() != nil }
+// WalkRevised is the revised.Walk of the state's revised key space, which may be off.
+func (s *State) WalkRevised(visit func(key string, value []byte) bool) error {
+	r := s.view.Revised()
+	if r == nil {
+		return nil
+	}
+	r.Ascend("", "\xff", visit)
+	return r.Err()
+}
 
 // Entries calls fn with every plain entry, ascending, until it fails.
 func (s *State) Entries(fn func(key string, value []byte) error) error {
