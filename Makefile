@@ -308,6 +308,13 @@ quickbench: ## updates and reads per second beside an echo of the same frames (Q
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
 	@bin/arakoon-lab quickbench $(QUICKBENCH)
 
+.PHONY: bench-peers
+bench-peers: ## the same loads on ours, on etcd and on an earlier build, with goals; five minutes (BENCH="--against BINARY --only updates")
+	@$(BUILD) -o bin/ ./cmd/arakoon
+	@$(GO) build -C cmd/arakoon-lab/etcdjudge -buildvcs=false -o $(CURDIR)/bin/etcd-judge/etcd go.etcd.io/etcd/server/v3
+	@$(GO) build -C cmd/arakoon-lab/etcdjudge/benchpeers -buildvcs=false -o $(CURDIR)/bin/bench-peers .
+	@ETCD=bin/etcd-judge/etcd bin/bench-peers $(BENCH)
+
 .PHONY: bigstore catchup handover steady sites import
 bigstore: ## ten million keys: restart, memory, checkpoints, ranges, throughput (BIGSTORE=flags)
 catchup: ## a node that was away catches up by log and snapshot, under load (CATCHUP=flags)
@@ -363,7 +370,7 @@ status: ## runs targets and writes their last lines into docs/status.md (WHAT='d
 	@STATUS=1 .ci/nightly $(or $(WHAT),$(NIGHTLY))
 
 NIGHTLY = lint "test RACE=1" regress "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds simtest test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
-	etcd-judge etcd-watchers etcd-locks etcd-speed etcd-steady \
+	etcd-judge etcd-watchers etcd-locks etcd-speed etcd-steady bench-peers \
 	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade functions heal members watch watch-cost tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites import client-module package fuzz
 
 .PHONY: ci

@@ -30,7 +30,7 @@ const maxMeanings = 2
 // field or method, "package" for the rest.
 var meanings = []struct{ name, meaning, owners string }{
 	{"add", "put into a collection", "client.Sequence cluster.Cluster core.Import guard.Admission kvstore.emptyRanges kvstore.snapshotImport route.Table tlog.cache tlog.index tlog.queue tree.Builder tree.allocator tree.branchBuilder tree.leafBuilder"},
-	{"add", "sum", "core.Time tree.Digest"},
+	{"add", "sum", "core.Time latency.Window tree.Digest"},
 	{"admin", "the admin port", "ini.TLS realnet.Server realnet.TLS realnet.listeners"},
 	{"after", "behind this key", "client.Span core.Import core.SnapshotChunk core.SnapshotFetch kvstore.snapshotImport"},
 	{"call", "a client's request in flight", "client service"},
@@ -45,7 +45,8 @@ var meanings = []struct{ name, meaning, owners string }{
 	{"note", "remark for people", "client.Member"},
 	{"source", "node that data comes from", "client.Membership core.learner prove replica.installer"},
 	{"space", "free disk space", "osdisk osdisk.Disk realnet.spaceReporter replica.Replica tlog tlog.Log"},
-	{"take", "next bytes of a byte reader", "wire.replyReader wire.stepReader"},
+	{"take", "next bytes of a byte reader", "le.Reader wire.replyReader wire.stepReader"},
+	{"take", "what was counted since the last time", "latency.Recorder latency.shard"},
 	{"verdict", "the result of comparing digests", "core core.Node core.digestTable replica.Replica replica.Status"},
 }
 

@@ -4,7 +4,18 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/latency"
 )
+
+// What the loads count with.
+type (
+	Recorder = latency.Recorder
+	Window   = latency.Window
+)
+
+// NewRecorder begins the first window.
+func NewRecorder() *Recorder { return latency.NewRecorder() }
 
 // Measure lets the clients run for a while after a warm-up, and returns that while's
 // window. beside is called when it begins; nil: nothing.

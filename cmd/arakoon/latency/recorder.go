@@ -1,4 +1,5 @@
-package load
+// Package latency counts what the clients of a load see: answers, their latencies, failures and stalls.
+package latency
 
 import (
 	"sync"
