@@ -17,4 +17,6 @@
 //	data.go    keys, values, and how a wrong or stale value is recognized
 //	load.go    the kinds of load, and one client
 //	run.go     all clients, from Start to Stop
+//	plan.go    "arakoon bench": its bounds, and its keys from first to last
+//	result.go  the histogram
 package bench

@@ -1,5 +1,5 @@
 // Package benchmark is Arakoon's --benchmark: clients that write and read keys, one request after the
-// other, in the phases that scripts name. Scripts use it as a load; arakoon-lab measures the server.
+// other, in the phases that scripts name. Scripts use it as a load; package bench measures.
 package benchmark
 
 import (

@@ -28,6 +28,7 @@
 //	the cluster      clusterverbs.go, order.go, masterverbs.go, localityverbs.go, memberverbs.go
 //	TLS and roles    tlsverbs.go, tlsshow.go, userverbs.go
 //	features         featureverbs.go
+//	speed            benchverb.go
 //	one node         nodeverbs.go, nodestatus.go, remote.go
 //	files, offline   logverb.go, storeverbs.go, proveverb.go
 //	a local cluster  dev.go, tour.go

@@ -34,7 +34,7 @@ The user is that of the certificate that the file names, or ` + "`--tls-cert`" +
 | 6 | the outcome of the update is unknown: read before you repeat it. Of a change of members: it is still under way |
 | 7 | denied: a role or an identity is missing, or TLS is set up wrongly; nothing was changed |
 | 8 | a limit is exceeded; nothing was changed |
-| 9 | an integrity problem was found: damage in a store or a log |
+| 9 | an integrity problem was found: damage in a store or a log, or a wrong answer to bench |
 | 43, 44, 46, 47 | server: directory of the log, home, directory of compressed segments, directory of head.db: missing or not writable |
 | 45 | server: the store is damaged |
 | 49 | server: the log is damaged |

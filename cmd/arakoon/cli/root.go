@@ -66,7 +66,7 @@ arakoon -help lists them.`,
 	root.AddCommand(a.dataVerbs()...)
 	root.AddCommand(a.clusterVerbs()...)
 	root.AddCommand(a.clusterVerb(), a.masterVerb(), a.memberVerb(), a.nodeVerb(), a.storeVerb(), a.logVerb(), a.versionVerb())
-	root.AddCommand(a.tlsVerb(), a.userVerb(), a.roleVerb(), a.featureVerb())
+	root.AddCommand(a.tlsVerb(), a.userVerb(), a.roleVerb(), a.featureVerb(), a.benchVerb())
 	requireSubverbs(root)
 	a.trackVerbStart(root)
 	return root
