@@ -2,6 +2,7 @@ package trial
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"path/filepath"
@@ -37,6 +38,7 @@ type steadyTrial struct {
 	total load.Window
 	disk  [2][]int64 // what the largest node used, second by second, in each half, bytes
 	final []string
+	logs  map[string]*segments // by node
 }
 
 func steady(f *flag.FlagSet) func(ctx context.Context, b *bench) error {
@@ -67,7 +69,10 @@ func (t *steadyTrial) run(ctx context.Context) (err error) {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	t.rec = load.NewRecorder()
+	t.rec, t.logs = load.NewRecorder(), map[string]*segments{}
+	for _, name := range t.c.Names() {
+		t.logs[name] = &segments{compressed: map[int]bool{}}
+	}
 	keys := load.Keys{Count: t.keys, Value: 100}
 	w := load.Closed{Router: t.router(t.c), Cluster: t.c.Config().ClusterID, Clients: t.clients, Source: keys.Updates(), Seed: t.seed, Recorder: t.rec}
 	ended := make(chan error, 1)
@@ -125,7 +130,7 @@ func (t *steadyTrial) measureDisk(half int) error {
 	most := int64(0)
 	for _, name := range t.c.Names() {
 		n, err := cluster.DiskUse(filepath.Join(t.c.Dir(), name), "*")
-		if err != nil {
+		if err := errors.Join(err, t.logs[name].look(t.c.Config().Node(name).Home)); err != nil {
 			return err
 		}
 		most = max(most, n)
@@ -146,6 +151,26 @@ func (t *steadyTrial) print(ctx context.Context) {
 	t.printDisk()
 	for _, name := range t.c.Names() {
 		t.line("%s %s", name, t.upkeep(ctx, name))
+	}
+	t.printEvents(ctx)
+}
+
+// printEvents prints how often the node that did it least has done each kind of upkeep: without any, the
+// latencies would prove nothing. The last line gets these counts too.
+func (t *steadyTrial) printEvents(ctx context.Context) {
+	var checkpoints, rolls, compressions, removals []int
+	for name, s := range t.logs {
+		p, _ := t.c.Brief(ctx, name) // upkeep has told of an error, and the count is zero then
+		checkpoints, compressions = append(checkpoints, int(p.Store.Checkpoints)), append(compressions, len(s.compressed))
+		rolls, removals = append(rolls, s.newest-firstSegment), append(removals, s.oldest-firstSegment)
+	}
+	t.more = fmt.Sprintf("updates_per_s=%.0f p99.9_s=%s stall_s=%s ", t.total.Rate(), text(t.total.At(99.9)), text(t.total.Stall))
+	for _, e := range []struct {
+		name   string
+		counts []int
+	}{{"checkpoints", checkpoints}, {"rolls", rolls}, {"compressions", compressions}, {"removals", removals}} {
+		t.atLeast(e.name, float64(slices.Min(e.counts)), 1)
+		t.more += fmt.Sprintf("%s=%d ", e.name, slices.Min(e.counts))
 	}
 }
 
