@@ -104,9 +104,10 @@ type Duties interface {
 	// Lead says that this node has just got the read lease, and has observed its barrier. The other methods
 	// are called only while it keeps that lease.
 	Lead(now Time, b Ballot)
-	// Due is when Updates has something to give; Never: not before the next Observe or Answer.
+	// Due is when Updates has something to do; Never: not before the next Observe or Answer.
 	Due() Time
 	// Updates returns a batch of at most MaxDutyBytes to propose. It may be lost, or chosen under a later master.
+	// It is empty after a slice of work that has led to none.
 	Updates(now Time) [][]byte
 	// Answer answers a host's question. One that is not ready is put again after each Observe.
 	Answer(now Time, question any) (answer any, ready bool)

@@ -71,10 +71,14 @@ func (r *Replica) proposeDuties(now core.Time) {
 	if r.checkLead(now); now < r.dutiesDue() {
 		return
 	}
+	updates := r.duties.Updates(now)
+	if len(updates) == 0 {
+		return
+	}
 	r.proposals.lastID++
 	id := r.proposals.lastID
 	r.duties.proposalID, r.proposals.byID[id] = id, &proposal{Proposed: core.Proposed{RequestID: id}, proposedAt: now}
-	r.step(now, core.Propose{RequestID: id, Value: r.node.Batch(r.duties.Updates(now))})
+	r.step(now, core.Propose{RequestID: id, Value: r.node.Batch(updates)})
 }
 
 // proposeInTurn lets duties and clients take turns at the pipeline, so that neither starves the other.

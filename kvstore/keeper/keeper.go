@@ -130,7 +130,7 @@ func (k *Keeper) Answer(now core.Time, question any) (answer any, ready bool) {
 		q.ID = question.(TimeToLive).ID
 	}
 	status := LeaseStatus{Revision: k.counters.Revision}
-	if l, found := k.leases.byID.Get(q.ID); found {
+	if l, found := k.leases.find(q.ID); found {
 		if keeps && !k.leases.keepAlive(now, l) {
 			return nil, false
 		}

@@ -2,7 +2,7 @@ package keeper
 
 import (
 	"cmp"
-	"slices"
+	"math"
 	"time"
 
 	"github.com/tidwall/btree"
@@ -25,10 +25,23 @@ const (
 	maxExpiringBytes  = 4 << 20
 )
 
+// leasesPerSweep is how many deadlines a new master sets in one go: a millisecond or two.
+const leasesPerSweep = 2048
+
 // lease is a lease with its end by this node's clock.
 type lease struct {
 	revised.Lease
 	deadline core.Time
+	start    uint64 // the number of the restart since which the deadline was set
+}
+
+// start is the newest restart.
+type start struct {
+	number   uint64
+	began    core.Time
+	clock    int64 // the state's, then
+	sweeping bool  // leases from the ID next on may have an older deadline
+	next     int64
 }
 
 func (l *lease) length() time.Duration { return time.Duration(l.TTL) * time.Second }
@@ -51,7 +64,8 @@ func (l *lease) remaining(now core.Time) time.Duration {
 // leases are all leases of the state. Their deadlines count only from a restart on.
 type leases struct {
 	byID       btree.Map[int64, *lease]
-	byDeadline *btree.BTreeG[*lease]
+	byDeadline *btree.BTreeG[*lease] // those whose deadlines were set since the restart
+	start      start
 	toRenew    btree.Set[int64]          // kept alive, and the state doesn't say so yet
 	expiring   map[revised.LeaseRef]bool // named in an Expire of this ballot, which may yet be applied
 	unrenewed  int
@@ -72,7 +86,7 @@ func (ls *leases) forget() {
 
 // observe takes in a lease as the state has it now.
 func (ls *leases) observe(now core.Time, state revised.Lease) {
-	l, known := ls.byID.Get(state.ID)
+	l, known := ls.find(state.ID)
 	if known && l.Serial == state.Serial {
 		if state.Renewed && !l.Renewed {
 			ls.unrenewed--
@@ -85,7 +99,7 @@ func (ls *leases) observe(now core.Time, state revised.Lease) {
 		ls.remove(l)
 	}
 	if state.Serial != 0 {
-		ls.insert(now, &lease{Lease: state})
+		ls.insert(now, &lease{Lease: state, start: ls.start.number})
 	}
 }
 
@@ -116,26 +130,55 @@ func (ls *leases) setDeadline(now core.Time, l *lease, left time.Duration) {
 	ls.byDeadline.Set(l)
 }
 
-// restart sets the deadlines of a master that has just got its read lease: no other answers keep-alives
-// any more. Of the Ticks since a lease's grant the first doesn't count, since it may have come at once.
+// restart begins to set the deadlines of a master that has just got its read lease: no other answers keep-alives
+// any more. The node's loop waits meanwhile, so sweep sets them a slice at a time, and find one that is asked for.
 func (ls *leases) restart(now core.Time, clock int64) {
 	ls.tickAt = now.Add(tickPeriod)
 	ls.toRenew.Clear() // keep-alives that still wait come again
-	all := ls.byDeadline.Items()
-	for _, l := range all {
-		switch used := min(max(0, clock-l.GrantedAt-1), l.TTL); {
-		case ls.expiring[l.Ref()]:
-		case l.Renewed:
-			l.endIn(now, l.length())
-		default:
-			l.endIn(now, l.length()-time.Duration(used)*tickPeriod)
-		}
-	}
-	slices.SortFunc(all, compareDeadlines) // much faster than moving each, and the node's loop waits
 	ls.byDeadline.Clear()
-	for _, l := range all {
-		ls.byDeadline.Load(l)
+	ls.start = start{number: ls.start.number + 1, began: now, clock: clock, sweeping: true, next: math.MinInt64}
+	ls.sweep()
+}
+
+func (ls *leases) sweep() {
+	if !ls.start.sweeping {
+		return
 	}
+	left := leasesPerSweep
+	ls.start.sweeping = false
+	ls.byID.Ascend(ls.start.next, func(id int64, l *lease) bool {
+		if left--; left < 0 {
+			ls.start.sweeping, ls.start.next = true, id
+			return false
+		}
+		ls.settle(l)
+		return true
+	})
+}
+
+// settle gives a lease its deadline as of the restart, unless it has one since. Of the Ticks since its grant
+// the first doesn't count, since it may have come at once.
+func (ls *leases) settle(l *lease) {
+	if l.start == ls.start.number {
+		return
+	}
+	switch used := min(max(0, ls.start.clock-l.GrantedAt-1), l.TTL); {
+	case ls.expiring[l.Ref()]:
+	case l.Renewed:
+		l.endIn(ls.start.began, l.length())
+	default:
+		l.endIn(ls.start.began, l.length()-time.Duration(used)*tickPeriod)
+	}
+	l.start = ls.start.number
+	ls.byDeadline.Set(l)
+}
+
+// find returns a lease whose deadline counts.
+func (ls *leases) find(id int64) (l *lease, found bool) {
+	if l, found = ls.byID.Get(id); found {
+		ls.settle(l)
+	}
+	return l, found
 }
 
 // keepAlive extends a lease, and reports whether every later master will honour that.
@@ -150,10 +193,12 @@ func (ls *leases) keepAlive(now core.Time, l *lease) bool {
 	return l.Renewed
 }
 
-// due is when requests has something to give.
+// due is when requests has something to do.
 func (ls *leases) due() core.Time {
 	first, some := ls.byDeadline.Min()
 	switch {
+	case ls.start.sweeping:
+		return 0
 	case !some:
 		return core.Never
 	case ls.toRenew.Len() > 0:
@@ -168,6 +213,7 @@ func (ls *leases) due() core.Time {
 // requests returns what the master must propose now. Renewals and ends stay due until they are applied, so
 // none is lost with a proposal.
 func (ls *leases) requests(now core.Time, clock int64) (requests []revised.Request) {
+	ls.sweep()
 	ls.toRenew.Scan(func(id int64) bool {
 		l, _ := ls.byID.Get(id)
 		requests = append(requests, revised.Renewed{Lease: l.Ref()})

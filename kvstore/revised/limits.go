@@ -29,8 +29,7 @@ const (
 	MaxLeaseBytes = MaxChangeBytes
 )
 
-// MaxLeases bounds the leases that exist at a time. Every node has them in memory, and a new master
-// visits them all before it goes on.
+// MaxLeases bounds the leases that exist at a time. Every node has them in memory.
 const MaxLeases = 1 << 18
 
 // MaxQueryReadBytes is MaxReadBytes for a query, for which no update waits.
