@@ -336,3 +336,10 @@ func TestImport_RefusesASnapshotWithoutAllOfTheSecondTree(t *testing.T) {
 	require.NoError(t, in.Add(chunk))
 	require.ErrorIs(t, in.Finish(), core.ErrSnapshot)
 }
+
+func TestRevised_AnExpireSparesALaterLeaseWithTheSameID(t *testing.T) {
+	s, grant := rarelyFrozen(simdisk.NewMem(0)), envelope(revised.Grant{ID: 1})
+	late := envelope(revised.Expire{Leases: []revised.LeaseRef{{ID: 1, Serial: 1}}})
+	applyValue(s, updatesValue(grant, envelope(revised.Revoke{ID: 1}), grant, late))
+	require.Equal(t, command.CodeOK, codeAfter(s, envelope(revised.Put{Key: "k", Lease: 1})))
+}

@@ -76,7 +76,7 @@ var registry = []Check{
 		Says:  "a watcher is told the model's changes to its prefix in order, none missing, none twice, whichever nodes serve it",
 		Means: "A watcher missed a change, or heard one twice, or one that never happened: a program that follows its configuration has a wrong one, and doesn't know."},
 	{ID: "revised-answers", Source: "oracle/check_revised.go",
-		Says:  "results in the revised key space are the model's, on every node: revisions without gaps, old states, leases",
+		Says:  "results in the revised key space are the model's, on every node: revisions without gaps, old states, leases, linearizable reads at followers",
 		Means: "An etcd client got another revision or other entries than the updates before it make: its comparisons and lists can't be trusted."},
 	{ID: "revised-events", Source: "oracle/check_revised.go",
 		Says:  "a watcher of revised keys hears the model's events up to its progress: whole revisions, in order, once, with previous values",

@@ -14,7 +14,7 @@ import (
 func TestRevisedClients_ReachWhatIsChecked(t *testing.T) {
 	var counts revisedclients.Counts
 	var snapshots uint64
-	for k := uint64(1); min(counts.Updates, counts.Queries, counts.Events, counts.Compacted, counts.FencedWrites, counts.FencedOut, int(snapshots)) == 0; k++ {
+	for k := uint64(1); min(counts.Updates, counts.Queries, counts.FollowerReads, counts.Events, counts.Compacted, counts.FencedWrites, counts.FencedOut, int(snapshots)) == 0; k++ {
 		require.Less(t, k, uint64(30), "all runs together have only %+v and %d snapshots", counts, snapshots)
 		for _, seed := range config.WithBare(k) {
 			if o := config.Swarm(seed); o.Revisions > 0 {

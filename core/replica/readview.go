@@ -89,3 +89,14 @@ func (r *ReadView) Applied() core.Instance {
 	}
 	return 0
 }
+
+// ReadIndex returns an instance from which on the view of any node is linearizable for a read that arrived
+// before the call; false if this node holds no lease. It is the commit index: while the lease is held no node
+// has applied more, so the read sees all that any client has been told. The applied instance wouldn't do, since
+// a follower may apply an instance before the master does.
+func (r *ReadView) ReadIndex(clock func() core.Time) (core.Instance, bool) {
+	if !r.Leased(clock) {
+		return 0, false
+	}
+	return r.Freshness().Commit, true
+}

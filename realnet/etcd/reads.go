@@ -13,10 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 )
 
-// Every node answers reads from its own state. For a linearizable one it first learns a read index: the
-// master's commit index at a moment after the read arrived, at which the master held its lease. No node
-// had applied more by then, so the read sees all that any client has been told, by a watch too. The
-// master's applied instance wouldn't do: a follower may apply an instance before the master does.
+// Every node answers reads from its own state. For a linearizable one it first learns the master's
+// replica.ReadView.ReadIndex at a moment after the read arrived, and waits until it has applied that.
 
 // view returns a view for a read, which the caller releases.
 func (s *Server) view(ctx context.Context, serializable bool) (*kvstore.View, error) {
@@ -69,8 +67,8 @@ type question struct {
 
 // readIndex returns an instance from which on a view is linearizable for a read that has arrived.
 func (s *Server) readIndex(ctx context.Context) (core.Instance, error) {
-	if reads := s.node.Reads(); reads.Leased(s.node.Clock) {
-		return reads.Freshness().Commit, nil
+	if index, leased := s.node.Reads().ReadIndex(s.node.Clock); leased {
+		return index, nil
 	}
 	q := s.nextQuestion()
 	select {
@@ -118,13 +116,14 @@ func (s *Server) askQuestions() {
 // ownReadIndex is the master's answer. Without a lease it asks the loop, which answers once it has one or
 // can't get one.
 func (s *Server) ownReadIndex(ctx context.Context, _ *emptypb.Empty) (*wrapperspb.UInt64Value, error) {
-	reads := s.node.Reads()
-	if !reads.Leased(s.node.Clock) {
+	for {
+		if index, leased := s.node.Reads().ReadIndex(s.node.Clock); leased {
+			return wrapperspb.UInt64(uint64(index)), nil
+		}
 		a, err := s.ask(ctx, func(r *replica.Replica, _ core.Time, tag any) { r.Read(tag) })
 		if err != nil {
 			return nil, err
 		}
 		a.View.Release()
 	}
-	return wrapperspb.UInt64(uint64(reads.Freshness().Commit)), nil
 }

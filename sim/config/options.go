@@ -89,7 +89,7 @@ type Options struct {
 	Mixed      int    // per operation: it is a sequence of any steps
 	Users      int    // per operation: it changes or lists users; 0: no client has an identity
 	Bulk       int    // distinct keys of a load beside the clients that nobody reads; 0: none
-	Revisions  int    // writers, lockers and watchers of the revised key space, so many of each; not with Users
+	Revisions  int    // so many clients of each kind for the revised key space; not with Users
 
 	Datacentres int          // nodes are dealt out to so many, in turn; 0: none is named
 	Rule        string       // "majority" or "locality"

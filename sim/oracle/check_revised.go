@@ -103,6 +103,14 @@ func (r *Revised) Answered(i core.Instance, request revised.Request, got revised
 	return nil
 }
 
+// FreshEnough judges a linearizable read of the state after instance i, which began when some node showed the state after seen.
+func FreshEnough(i, seen core.Instance) *Violation {
+	if i < seen {
+		return Violated("revised-answers", "a linearizable read sees the state after instance %d, and clients could see that after %d before it began", i, seen)
+	}
+	return nil
+}
+
 // Hears judges the next batch of a watcher.
 func (r *Revised) Hears(told *revisions.Told, b revised.Batch) *Violation {
 	if err := told.Hear(r.Newest(), b); err != nil {

@@ -29,7 +29,7 @@ type Crowd struct {
 }
 
 // Counts say how much has been judged.
-type Counts struct{ Updates, Queries, Events, Compacted, FencedWrites, FencedOut int }
+type Counts struct{ Updates, Queries, FollowerReads, Events, Compacted, FencedWrites, FencedOut int }
 
 // process is a node from one start to its end.
 type process struct {
@@ -56,6 +56,8 @@ func New(w *cluster.World) *Crowd {
 		locker.act = locker.step
 		watcher := &watcher{client: c.add("revised watcher", k)}
 		watcher.act = watcher.step
+		reader := &reader{client: c.add("revised reader", k)}
+		reader.act = reader.step
 	}
 	return c
 }
@@ -121,17 +123,22 @@ func (c *client) update(request revised.Request, done func(revised.Result)) {
 
 // read gives the newest state of a process to a reader, unless there is none that a client would see.
 func (c *client) read(p process, reader func(r revised.Reader, at core.Instance)) bool {
-	n := p.node
-	if !n.Up || n.Life != p.life || n.Replica == nil || n.Astray || n.Gap != cluster.NoGap || n.Paused > c.w.Now || c.w.Opts.Witnesses.Has(n.Seat) {
+	if !c.answers(p) {
 		return false
 	}
-	view := n.Machine.Newest()
+	view := p.node.Machine.Newest()
 	defer view.Release()
 	r := view.Revised()
 	if r != nil {
 		reader(r, view.Applied())
 	}
 	return r != nil
+}
+
+// answers reports whether a process runs, and has a state that a client would see.
+func (c *client) answers(p process) bool {
+	n := p.node
+	return n.Up && n.Life == p.life && n.Replica != nil && !n.Astray && n.Gap == cluster.NoGap && n.Paused <= c.w.Now && !c.w.Opts.Witnesses.Has(n.Seat)
 }
 
 func (c *client) anyProcess() process {

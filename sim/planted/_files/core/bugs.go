@@ -120,6 +120,7 @@ var (
 	BugRenewalBesideExpire    = bug("renewal-beside-expire", "test TestLease_AKeepAliveWaitsForTheExpireThatIsUnderWay kvstore", "", "a keep-alive is answered while the lease's Expire is under way")
 	BugDeadlineInherited      = bug("deadline-inherited", "test TestLease_NeverEndsWithinItsLengthAfterAKeepAlive kvstore", "", "a new master goes by the deadlines that it had as a follower")
 	BugLateExpireCounts       = bug("late-expire-counts", "test TestRevised_AnEarlierMastersUpdateIsVoid kvstore", "", "an Expire counts behind the barrier of a later master")
+	BugExpireByNumber         = bug("expire-by-number", "test TestRevised_AnExpireSparesALaterLeaseWithTheSameID kvstore", "", "an Expire ends whichever lease has that ID now")
 	BugFirstTickCounts        = bug("first-tick-counts", "test TestLease_NeverRenewedIsNotShortenedByANewMaster kvstore", "", "a Tick right after a grant takes a whole second off the lease")
 	BugExpiryLostAtHandOver   = bug("expiry-lost-at-handover", "test TestLease_NeverEndsWithinItsLengthAfterAKeepAlive kvstore", "", "a lease that is overdue when a master begins never ends")
 	BugChangeExtends          = bug("change-extends", "test TestLease_IsWholeAgainAtANewMasterOnlyIfItWasRenewed kvstore", "", "each new master gives a lease that was never renewed its whole length")
@@ -152,6 +153,10 @@ var (
 	BugOpenWatchSleeps     = bug("open-watch-sleeps", "seed 110000000000010", "revised-events", "the index takes a span without end for one that ends early")
 	BugFenceReadsOldView   = bug("fence-reads-old-view", "seed 110000000000001", "fence-holds", "a comparison of create revisions also holds if it held a while ago")
 	BugTokenFromVersion    = bug("token-from-version", "seed 110000000000001", "fence-holds", "a key's create revision is its version")
+	BugReadIndexApplied    = bug("read-index-applied", "seed 110000000000003", "revised-answers", "a read waits only for what the master has applied, though a follower may show more")
+	BugRunByCheckpoint     = bug("run-by-checkpoint", "seed 110000000000001", "same-state", "a node closes the open run of history while it writes a checkpoint")
+	BugQueuePerWatcher     = bug("queue-per-watcher", "test TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp realnet/etcd", "", "events that a stream doesn't take are queued for it")
+	BugReaderHoldsApply    = bug("reader-holds-apply", "test TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp realnet/etcd", "", "a stream sends under a lock that the node's loop takes to publish")
 
 	// The simulator.
 	BugMapRange = bug("map-range", "hunt smoke:1 --seeds 20 --again 1 --out=", "deterministic", "a turn takes its inputs in the order of a map")

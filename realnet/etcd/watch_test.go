@@ -1,0 +1,36 @@
+package etcd
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+)
+
+// V10. Once its events are compacted, all that a watcher still gets is what the node had kept for it.
+func TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp(t *testing.T) {
+	c := newCluster(t, 1, guard.Limits{})
+	deaf, conn := c.watch(c.dial(0, "root")), c.dial(0, "root")
+	deaf.create(&pb.WatchCreateRequest{Key: []byte("k")})
+	var cancel func()
+	c.ctx, cancel = context.WithTimeout(c.ctx, nettest.Patience)
+	defer cancel()
+	for range 16 {
+		c.put(conn, "k", strings.Repeat("v", roundBytes/4))
+	}
+	for range 2 { // the first closes the run, the second drops it
+		_, err := pb.NewKVClient(conn).Compact(c.ctx, &pb.CompactionRequest{Revision: c.put(conn, "k", "")})
+		require.NoError(t, err)
+	}
+	kept := 0
+	for response := deaf.next(); response.CompactRevision == 0; response = deaf.next() {
+		kept += proto.Size(response)
+		require.Less(t, kept, 7*roundBytes/2, "more than the response that is being sent, and the next")
+	}
+}
