@@ -10,18 +10,6 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// BenchmarkApply applies sets of 100-byte values to random ones of 100,000 keys.
-// ns/op and allocs/op are per set; "views" takes a view after every batch.
-func BenchmarkApply(b *testing.B) {
-	for _, batch := range []int{1, 100} {
-		for _, views := range []bool{false, true} {
-			b.Run(fmt.Sprintf("batch=%d/views=%v", batch, views), func(b *testing.B) {
-				benchmarkApply(b, batch, views)
-			})
-		}
-	}
-}
-
 // BenchmarkApplyOverTree sets random ones of 1,000,000 keys, all in the tree and few
 // in the memtable: each costs a lookup below. Checkpoints are not measured.
 func BenchmarkApplyOverTree(b *testing.B) {
@@ -80,33 +68,6 @@ func BenchmarkRange(b *testing.B) {
 		from := command.Including(fmt.Sprintf("key/%08d", n*7919%299_000))
 		if a := v.Query(command.RangeEntries{First: from, Last: command.Open(), Max: 1000}); len(a.Entries) != 1000 {
 			b.Fatal(len(a.Entries))
-		}
-	}
-}
-
-func benchmarkApply(b *testing.B, batch int, views bool) {
-	const keys = 100_000
-	s := New(Options{})
-	updates := make([][]byte, keys)
-	for i := range updates {
-		updates[i] = command.Encode(command.Set{Key: fmt.Sprintf("key/%08d", i*7919%keys), Value: make([]byte, 100)})
-	}
-	must := func(v core.Value) {
-		if _, err := s.Apply(s.Applied()+1, v, false); err != nil {
-			b.Fatal(err)
-		}
-	}
-	must(core.EncodeBatch(updates))
-	var values []core.Value
-	for from := 0; from+batch <= keys; from += batch {
-		values = append(values, core.EncodeBatch(updates[from:from+batch]))
-	}
-	b.ReportAllocs()
-	b.ResetTimer()
-	for n := 0; n < b.N; n += batch {
-		must(values[n/batch%len(values)])
-		if views {
-			s.View().Release()
 		}
 	}
 }

@@ -4,10 +4,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/tidwall/btree"
-
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/kvstore/sorted"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -46,26 +45,30 @@ func prefixBound(prefix string) tree.Bound {
 }
 
 // Edits implements tree.Changes.
-func (c changes) Edits() tree.Edits { return &edits{iter: c.entries.Iter(), values: c.values} }
+func (c changes) Edits() tree.Edits {
+	e := &edits{iter: c.entries.Iterator(), values: c.values}
+	e.more = e.iter.Seek("")
+	return e
+}
 
 // Len implements tree.Changes.
 func (c changes) Len() int { return c.entries.Len() }
 
 // edits walks over the entries.
 type edits struct {
-	iter   btree.MapIter[string, entry]
+	iter   sorted.Iterator[entry]
 	values valueBlocks
-	ended  bool
+	more   bool // iter is at an entry
 }
 
 // Next implements tree.Edits.
 func (e *edits) Next() (tree.Edit, bool) {
-	if e.ended || !e.iter.Next() {
-		e.ended = true
+	if !e.more {
 		return tree.Edit{}, false
 	}
-	c := e.iter.Value()
-	return tree.Edit{Key: e.iter.Key(), Value: e.values.of(c), Deleted: c.deleted()}, true
+	key, c := e.iter.Key(), e.iter.Value()
+	e.more = e.iter.Next()
+	return tree.Edit{Key: key, Value: e.values.of(c), Deleted: c.deleted()}, true
 }
 
 // Full implements core.StateMachine: the mutable memtable is ahead of the checkpoint of the

@@ -1,9 +1,8 @@
 package kvstore
 
 import (
-	"github.com/tidwall/btree"
-
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/sorted"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -24,7 +23,7 @@ type cursor struct {
 // memtableCursor is a place in a memtable.
 type memtableCursor struct {
 	memtable *memtable
-	iter     btree.MapIter[string, entry]
+	iter     sorted.Iterator[entry]
 	ok       bool
 	key      string
 	entry    entry
@@ -47,7 +46,7 @@ func newCursor(b *base, memtables ...*memtable) cursor {
 
 func (c *cursor) addMemtable(m *memtable) {
 	if !m.empty() {
-		c.memtables[c.memtableCount] = memtableCursor{memtable: m, iter: m.entries.Iter()}
+		c.memtables[c.memtableCount] = memtableCursor{memtable: m, iter: m.entries.Iterator()}
 		c.memtableCount++
 	}
 }

@@ -26,7 +26,8 @@
 // A memtable holds entries (a value or a tombstone per key) and prefix tombstones, over the
 // older state "below" it. A prefix tombstone knows how many keys it hides, so deleting a
 // prefix doesn't visit the keys in the tree. An entry records whether it shadows a key below,
-// or leaves that unresolved until keys are counted, so a set reads nothing.
+// or leaves that unresolved until keys are counted, so a set reads nothing. The entries lie in a
+// copy-on-write B+tree (package sorted).
 //
 // A freeze makes the mutable memtable immutable and begins a new one. When the checkpoint of
 // the immutable memtable is done, the new tree replaces it and the old tree. The visible

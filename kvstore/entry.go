@@ -28,9 +28,6 @@ func (e entry) deleted() bool    { return e&entryDeleted != 0 }
 func (e entry) shadows() bool    { return e&entryShadows != 0 }
 func (e entry) unresolved() bool { return e&entryUnresolved != 0 }
 
-// asNewKey returns the entry, resolved as one whose key is not visible below.
-func (e entry) asNewKey() entry { return e &^ (entryShadows | entryUnresolved) }
-
 // netKeys is by how much the entry changes the number of visible keys.
 func (e entry) netKeys(key string, below lookup) (int, error) {
 	switch {

@@ -4,12 +4,13 @@ import (
 	"strings"
 
 	"github.com/tidwall/btree"
+
+	"github.com/openvstorage/arakoon-go/kvstore/sorted"
 )
 
-// memtableDegree is the degree of a memtable's tree. Every update after a
-// published view copies its path, so small nodes win: 16 was a fifth faster than
-// 64 in the whole system.
-const memtableDegree = 16
+// clearedDegree is the degree of the tree of prefix tombstones. Every write after a published view
+// copies its path, so small nodes win.
+const clearedDegree = 16
 
 // prefixTombstone hides all keys with a prefix in the state below its memtable.
 type prefixTombstone struct {
@@ -17,9 +18,16 @@ type prefixTombstone struct {
 }
 
 type (
-	entryMap  = btree.Map[string, entry]
+	entryMap  = sorted.Map[entry]
 	prefixMap = btree.Map[string, prefixTombstone]
 )
+
+// sortedMap is what entryMap and prefixMap have in common.
+type sortedMap[V any] interface {
+	Len() int
+	GetAt(index int) (key string, value V, found bool)
+	Ascend(from string, fn func(key string, value V) bool)
+}
 
 // memtable is a sorted set of writes over an older state, which is said to lie below it. A
 // lookup tries the entries first, then the prefix tombstones (cleared), then the state below.
@@ -41,7 +49,7 @@ type memtable struct {
 type lookup func(key string) (bool, error)
 
 func newMemtable() memtable {
-	return memtable{entries: *btree.NewMap[string, entry](memtableDegree), cleared: *btree.NewMap[string, prefixTombstone](memtableDegree)}
+	return memtable{cleared: *btree.NewMap[string, prefixTombstone](clearedDegree)}
 }
 
 // empty reports whether the memtable has neither entries nor prefix tombstones.
@@ -55,7 +63,7 @@ func (m *memtable) maxTouchedPages() int { return m.entries.Len() + 2*m.cleared.
 // original copies one path.
 func (m *memtable) clone() memtable {
 	s := *m
-	s.entries, s.cleared = *m.entries.Copy(), prefixMap{}
+	s.entries, s.cleared = m.entries.Clone(), prefixMap{}
 	if m.cleared.Len() > 0 {
 		s.cleared = *m.cleared.Copy()
 	}
@@ -78,18 +86,6 @@ func (m *memtable) covering(key string) (prefix string, ok bool) {
 		return false
 	})
 	return prefix, ok
-}
-
-// put stores an entry; the zero entry removes the key's entry.
-func (m *memtable) put(key string, e entry) {
-	var before entry
-	if e == 0 {
-		before, _ = m.entries.Delete(key)
-	} else {
-		before, _ = m.entries.Set(key, e)
-	}
-	m.adjustCounts(e, 1)
-	m.adjustCounts(before, -1)
 }
 
 // adjustCounts counts an entry that was added (by = 1) or removed (by = -1).
@@ -199,23 +195,23 @@ func (m *memtable) clear(prefix string, keys int, below lookup) (int, error) {
 		dropPrefix(&m.cleared, prefix, n)
 		m.cleared.Set(prefix, prefixTombstone{hiddenKeys: keys})
 	}
-	dropPrefix(&m.entries, prefix, t.entries)
+	m.entries.Remove(prefix, t.entries)
 	m.keyDelta, m.shadowing, m.tombstones, m.unresolved = m.keyDelta-left-t.resolvedNetKeys(), m.shadowing-t.shadowing, m.tombstones-t.tombstones, m.unresolved-t.unresolved
 	return left + t.netKeys(), nil
 }
 
 // allHavePrefix reports whether all keys of m have the prefix.
-func allHavePrefix[V any](m *btree.Map[string, V], prefix string) bool {
-	first, _, some := m.Min()
+func allHavePrefix(m *entryMap, prefix string) bool {
+	first, _, some := m.GetAt(0)
 	if !some {
 		return true
 	}
-	last, _, _ := m.Max()
+	last, _, _ := m.GetAt(m.Len() - 1)
 	return strings.HasPrefix(first, prefix) && strings.HasPrefix(last, prefix)
 }
 
 // ascendPrefix calls fn with what m holds for keys with the prefix.
-func ascendPrefix[V any](m *btree.Map[string, V], prefix string, fn func(string, V)) {
+func ascendPrefix[V any](m sortedMap[V], prefix string, fn func(string, V)) {
 	m.Ascend(prefix, func(key string, v V) bool {
 		if !strings.HasPrefix(key, prefix) {
 			return false
@@ -228,21 +224,21 @@ func ascendPrefix[V any](m *btree.Map[string, V], prefix string, fn func(string,
 // dropPrefix removes the n keys with the prefix, one by one if they are few, else
 // by making the map anew without them: it loads keys in order ten times as fast
 // as it removes them.
-func dropPrefix[V any](m *btree.Map[string, V], prefix string, n int) {
+func dropPrefix(m *prefixMap, prefix string, n int) {
 	if n < 100 || n < m.Len()/10 {
 		keys := make([]string, 0, n)
-		ascendPrefix(m, prefix, func(key string, _ V) { keys = append(keys, key) })
+		ascendPrefix(m, prefix, func(key string, _ prefixTombstone) { keys = append(keys, key) })
 		for _, key := range keys {
 			m.Delete(key)
 		}
 		return
 	}
-	rest := btree.NewMap[string, V](memtableDegree)
-	load := func(key string, v V) bool {
+	rest := btree.NewMap[string, prefixTombstone](clearedDegree)
+	load := func(key string, v prefixTombstone) bool {
 		rest.Load(key, v)
 		return true
 	}
-	m.Scan(func(key string, v V) bool { return key < prefix && load(key, v) })
+	m.Scan(func(key string, v prefixTombstone) bool { return key < prefix && load(key, v) })
 	if end, some := prefixEnd(prefix); some {
 		m.Ascend(end, load)
 	}

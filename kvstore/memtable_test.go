@@ -27,7 +27,7 @@ func (below content) over(l *memtable) content {
 			above[k] = v
 		}
 	}
-	l.entries.Scan(func(k string, c entry) bool {
+	l.entries.Ascend("", func(k string, c entry) bool {
 		if delete(above, k); !c.deleted() {
 			above[k] = string(l.values.of(c))
 		}
@@ -39,7 +39,7 @@ func (below content) over(l *memtable) content {
 // inspect holds all that a memtable counts and remembers against what is below it.
 func inspect(t rapid.TB, what string, l *memtable, below content) content {
 	over, deleted, open, clearedKeys := 0, 0, 0, 0
-	l.entries.Scan(func(k string, c entry) bool {
+	l.entries.Ascend("", func(k string, c entry) bool {
 		_, visible := below[k]
 		if c.unresolved() && !c.shadows() && !c.deleted() && !l.covers(k) {
 			open++
@@ -212,19 +212,18 @@ func TestDropPrefix_BothWays(t *testing.T) {
 		want := content{}
 		for range rng.IntN(3000) {
 			k := fmt.Sprintf("%c%d", "abc"[rng.IntN(3)], rng.IntN(5000))
-			l.put(k, entryPresent)
+			l.cleared.Set(k, prefixTombstone{})
 			want[k] = k
 		}
 		copied := l.clone()
-		n := 0
-		ascendPrefix(&l.entries, "b1", func(string, entry) { n++ })
-		dropPrefix(&l.entries, "b1", n)
+		n := l.countCleared("b1")
+		dropPrefix(&l.cleared, "b1", n)
 		for k := range want { // any order
-			if _, ok := l.entries.Get(k); ok == strings.HasPrefix(k, "b1") {
+			if _, ok := l.cleared.Get(k); ok == strings.HasPrefix(k, "b1") {
 				t.Fatalf("seed %d: %q", seed, k)
 			}
 		}
-		require.Equal(t, len(want)-n, l.entries.Len(), "seed %d", seed)
-		require.Equal(t, len(want), copied.entries.Len(), "seed %d", seed)
+		require.Equal(t, len(want)-n, l.cleared.Len(), "seed %d", seed)
+		require.Equal(t, len(want), copied.cleared.Len(), "seed %d", seed)
 	}
 }

@@ -239,7 +239,7 @@ func TestChain_CoversEverything(t *testing.T) {
 	// The same update with another result: a state that differs where no entry of
 	// the log says so, as after a fault in memory.
 	one, two := New(Options{}), New(Options{})
-	one.txn.mutable.put("a", one.txn.mutable.copyValue([]byte("1")))
+	one.txn.mutable.replace(one.txn.mutable.slot("a"), one.txn.mutable.copyValue([]byte("1")))
 	update := [][]byte{command.Encode(command.Replace{Key: "a", Wanted: some("2")})}
 	apply(one, update)
 	apply(two, update)

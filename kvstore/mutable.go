@@ -103,20 +103,27 @@ func (m *mutableMemtable) set(key string, value []byte) {
 	if tree.NeedsBlob(key, value) {
 		m.blobs++
 	}
-	key = m.arena.keys.copyString(key)
-	e := m.copyValue(value) | entryUnresolved // the usual case, which then needs no second Set
-	before, _ := m.entries.Set(key, e)
-	switch {
-	case before == 0 && (m.covers(key) || m.base.empty()):
-		e = e.asNewKey()
-	case before != 0 && !before.unresolved():
-		e = e.asNewKey() | before&entryShadows
+	slot := m.slot(key)
+	e := m.copyValue(value)
+	switch before := *slot; {
+	case before != 0:
+		e |= before & (entryShadows | entryUnresolved)
+	case !m.covers(key) && !m.base.empty():
+		e |= entryUnresolved
 	}
-	if !e.unresolved() {
-		m.entries.Set(key, e)
-	}
+	m.replace(slot, e)
+}
+
+// slot returns the place of a key's entry. That of a new key is zero, and must be replaced.
+func (m *mutableMemtable) slot(key string) *entry {
+	return m.entries.Slot(key, m.arena.keys.copyString)
+}
+
+// replace puts an entry into a slot.
+func (m *mutableMemtable) replace(slot *entry, e entry) {
+	m.adjustCounts(*slot, -1)
 	m.adjustCounts(e, 1)
-	m.adjustCounts(before, -1)
+	*slot = e
 }
 
 // copyValue copies a value into the memtable's memory.
@@ -140,9 +147,10 @@ func (m *mutableMemtable) remove(key string) (visible bool) {
 	m.countWrite(len(key))
 	m.tellWatchers(watch.Delete, key, nil)
 	if below {
-		m.put(m.arena.keys.copyString(key), tombstone)
+		m.replace(m.slot(key), tombstone)
 	} else {
-		m.put(key, 0)
+		m.entries.Remove(key, 1)
+		m.adjustCounts(before, -1)
 	}
 	return true
 }

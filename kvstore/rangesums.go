@@ -3,8 +3,6 @@ package kvstore
 import (
 	"math"
 	"sort"
-
-	"github.com/tidwall/btree"
 )
 
 // rangeSums computes sums over key ranges of an immutable map. It caches the sum of each block
@@ -20,7 +18,7 @@ const (
 )
 
 // prefix is the sum of value over the entries whose keys have the prefix.
-func (s *rangeSums[V]) prefix(m *btree.Map[string, V], prefix string, value func(string, V) int) (sum int) {
+func (s *rangeSums[V]) prefix(m sortedMap[V], prefix string, value func(string, V) int) (sum int) {
 	from, to := rank(m, prefix), m.Len()
 	if end, some := prefixEnd(prefix); some {
 		to = rank(m, end)
@@ -38,7 +36,7 @@ func (s *rangeSums[V]) prefix(m *btree.Map[string, V], prefix string, value func
 }
 
 // block is the sum over a whole block.
-func (s *rangeSums[V]) block(m *btree.Map[string, V], k int, value func(string, V) int) int {
+func (s *rangeSums[V]) block(m sortedMap[V], k int, value func(string, V) int) int {
 	for len(s.blocks) <= k {
 		s.blocks = append(s.blocks, unknownSum)
 	}
@@ -49,7 +47,7 @@ func (s *rangeSums[V]) block(m *btree.Map[string, V], k int, value func(string, 
 }
 
 // sumOf is the sum over the entries from one index up to another.
-func sumOf[V any](m *btree.Map[string, V], from, to int, value func(string, V) int) (sum int) {
+func sumOf[V any](m sortedMap[V], from, to int, value func(string, V) int) (sum int) {
 	first, _, _ := m.GetAt(from)
 	m.Ascend(first, func(key string, v V) bool {
 		sum += value(key, v)
@@ -60,7 +58,7 @@ func sumOf[V any](m *btree.Map[string, V], from, to int, value func(string, V) i
 }
 
 // rank is the number of keys below key.
-func rank[V any](m *btree.Map[string, V], key string) int {
+func rank[V any](m sortedMap[V], key string) int {
 	return sort.Search(m.Len(), func(i int) bool {
 		k, _, _ := m.GetAt(i)
 		return k >= key

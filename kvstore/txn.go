@@ -88,7 +88,7 @@ func (t *txn) commit() {
 		t.mutable.clearPrefix(prefix)
 		return true
 	})
-	t.writeSet.entries.Scan(func(key string, e entry) bool {
+	t.writeSet.entries.Ascend("", func(key string, e entry) bool {
 		if e.deleted() {
 			t.mutable.remove(key)
 		} else {

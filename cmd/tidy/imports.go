@@ -35,6 +35,7 @@ var ownRules = []ownRule{
 	{"core/replica", []string{"core", "core/disk", "core/tlog"}, "the effect loop joins node, log and a state machine it knows by interface"},
 	{"kvstore/command", nil, "the vocabulary is shared by store, model and clients, so it drags nothing along"},
 	{"kvstore/watch", nil, "clients link it"},
+	{"kvstore/sorted", nil, "a sorted map doesn't know what its values mean"},
 	{"kvstore/revised", nil, "the revised key space knows the store as an ordered map"},
 	{"kvstore/keeper", []string{"core", "kvstore/command", "kvstore/revised"}, "the master's duties are told the time, and know neither store nor Replica"},
 	{"kvstore/history", []string{"core", "kvstore/command", "kvstore/watch"}, "a watcher knows the store by an interface, and no host"},
@@ -43,7 +44,7 @@ var ownRules = []ownRule{
 	{"kvstore/access", []string{"core/le", "kvstore/command"}, "what a user may do depends on the command, never on what is stored"},
 	{"kvstore/tree", []string{"core", "core/disk"}, "the store file knows instances and a disk, not what its entries mean"},
 	{"kvstore/tree/treetest", []string{"core", "core/disk", "core/disk/simdisk", "kvstore/tree"}, "crashes need a disk that can crash"},
-	{"kvstore", []string{"core", "core/disk", "kvstore/access", "kvstore/command", "kvstore/tree", "kvstore/history", "kvstore/watch", "kvstore/revised", "kvstore/keeper"}, "the state machine needs Instance, a disk and the vocabulary"},
+	{"kvstore", []string{"core", "core/disk", "kvstore/access", "kvstore/command", "kvstore/tree", "kvstore/history", "kvstore/watch", "kvstore/revised", "kvstore/keeper", "kvstore/sorted"}, "the state machine needs Instance, a disk and the vocabulary"},
 	{"model", []string{"core", "kvstore/command"}, "an oracle that shares code with what it judges judges nothing"},
 	{"model/revisions", []string{"kvstore/revised"}, "it takes the vocabulary from there, and no logic"},
 	{"sim/trace", nil, "events are plain data for every reader"},
@@ -92,7 +93,7 @@ func wholeTree(ruleDir, used string) bool {
 // thirdParty says which modules production code of a folder may import.
 var thirdParty = []struct{ dir, module, reason string }{
 	{"core/tlog", "github.com/klauspost/compress", "older segments are compressed"},
-	{"kvstore", "github.com/tidwall/btree", "the memory table: copies in constant time"},
+	{"kvstore", "github.com/tidwall/btree", "sorted maps beside the memtable's entries: copies in constant time"},
 	{"model", "github.com/anishathalye/porcupine", "linearizability of histories"},
 	{"realnet", "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"realnet/admin", "github.com/prometheus/client_golang", "the metrics page"},
