@@ -5,6 +5,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/kvstore/revised"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -24,6 +25,8 @@ type Stats struct {
 	Keys           uint64        // number of plain keys in that checkpoint
 	Content        Digest        // content digest of these
 	ContentDigests []core.Digest // content digests of the last freeze points, ascending
+
+	Revised revised.Counters // zero while the feature is off
 }
 
 // Bytes estimates how many bytes a scan of the whole store reads.
@@ -36,7 +39,7 @@ func (s *Store) Stats() Stats {
 	b, c, o := s.base.p.Load(), &s.counters, &s.owner
 	st := Stats{MutableEntries: s.txn.mutable.entries.Len() + entriesIn(s.revisedMemtable()), MutableBytes: c.memtableBytes, SinceFreezePoint: c.entries,
 		FailedReads: s.failedReads.Load(), Checkpoints: o.checkpointsDone, PagesWritten: o.pagesWritten, ContentDigests: o.contentDigests}
-	if b.immutable != nil {
+	if st.Revised = s.keeper.Counters(); b.immutable != nil {
 		st.ImmutableEntries, st.ImmutableBytes = b.immutable.entries.Len(), b.immutable.writtenBytes
 		st.ImmutableEntries += entriesIn(b.immutable.revisedMemtable())
 	}

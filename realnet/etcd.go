@@ -24,6 +24,14 @@ func (s *Server) startEtcd(listeners []net.Listener) {
 	}
 }
 
+// etcdStats returns how the admin port gets the figures of the port, once that has started; nil without one.
+func (s *Server) etcdStats(listeners []net.Listener) func() front.Stats {
+	if len(listeners) == 0 {
+		return nil
+	}
+	return func() front.Stats { return s.etcd.Stats() }
+}
+
 // Ask implements front.Node.
 func (s *Server) Ask(give func(r *replica.Replica, now core.Time, tag any), done func(replica.Answer)) error {
 	return s.mail.putTask(func(r *replica.Replica, now core.Time) { give(r, now, done) })

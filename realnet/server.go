@@ -182,8 +182,11 @@ func (s *Server) start(ls *listeners) {
 	s.loop.store, s.loop.answer = s.store, deliverAnswers
 	s.startPeers(ls.peer)
 	s.startServices(ls)
-	s.cfg.Log.Info("node started", "node", s.cfg.Name, "cluster", s.cfg.ClusterID,
-		"clients", fmt.Sprint(s.clientAddrs), "peers", fmt.Sprint(s.peerAddrs), "lease", s.cfg.LeasePeriod)
+	about := []any{"node", s.cfg.Name, "cluster", s.cfg.ClusterID, "clients", fmt.Sprint(s.clientAddrs), "peers", fmt.Sprint(s.peerAddrs)}
+	if len(ls.etcd) > 0 {
+		about = append(about, "etcd", fmt.Sprint(addrsOf(ls.etcd)))
+	}
+	s.cfg.Log.Info("node started", append(about, "lease", s.cfg.LeasePeriod)...)
 	go s.watchFiles()
 	go s.watchProtection()
 	go s.workers.watchHangs(&hangLogger{log: s.cfg.Log, node: s.cfg.Name})
@@ -223,7 +226,7 @@ func (s *Server) startServices(ls *listeners) {
 	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Name: c.Name, Release: c.Release,
 		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleTurn, Limits: c.Limits, Log: c.logOf(LogServer),
 		LeasePeriod: c.LeasePeriod, Dialer: s.protection.clientDialer(),
-		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, Audit: audit}, s, s.peers, s.service)
+		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd), Audit: audit}, s, s.peers, s.service)
 	s.loop.flushed = s.service.Published
 	s.service.Start()
 	s.startEtcd(ls.etcd)

@@ -94,6 +94,9 @@ func (k *Keeper) Observe(now core.Time) {
 	k.notes = notes{}
 }
 
+// Counters returns those of the key space at the last Observe; zero while the feature is off.
+func (k *Keeper) Counters() revised.Counters { return k.counters }
+
 // Lead implements core.Duties.
 func (k *Keeper) Lead(now core.Time, b core.Ballot) {
 	if b != k.ballot {

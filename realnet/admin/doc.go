@@ -23,6 +23,7 @@
 //	statuspage, status          the JSON types; how they are filled
 //	members, votes              the members, and how many more failures the cluster tolerates
 //	health, metrics             /livez and /readyz; /metrics
+//	etcd                        what both /statusz and /metrics say of etcd's clients
 //	report, survey              what this node tells others of its health; asking them for theirs
 //	index, cards, keys, html    the pages for people, and their templates (folder pages)
 //	changelog                   log lines about masters, votes and members

@@ -150,6 +150,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	m.jobs(c, &vitals)
 	m.clients(c)
 	m.watchers(c)
+	c.etcd(m.s.etcdPage(vitals.Store))
 	m.peers(c, &st)
 	m.protection(c, &st)
 }

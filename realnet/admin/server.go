@@ -17,6 +17,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/realnet/admin/curve"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/front"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/service"
@@ -37,6 +38,7 @@ type Config struct {
 	Limits             guard.Limits // with the defaults filled in
 	Rules              Rules
 	TLSPorts           map[string]*tlsport.Port // of the node, by name; for the metrics
+	EtcdStats          func() front.Stats       // nil: the node has no port for etcd's clients
 	Log                *slog.Logger
 	Audit              *guard.Audit
 }

@@ -186,4 +186,5 @@ var jobWords = map[string]string{
 type ClientsPage struct {
 	Connections map[string]guard.PortStats `json:"connections"` // by port: client, messaging, admin
 	Watch       service.WatchStats         `json:"watch"`
+	Etcd        *EtcdPage                  `json:"etcd,omitempty"` // nil: the node has neither the key space nor the port
 }

@@ -25,6 +25,7 @@ const (
 type budget struct {
 	capacity int64
 	used     atomic.Int64 // beyond sparedBytes, so an exhausted budget always has a connection to close
+	evicted  atomic.Uint64
 
 	mu    sync.Mutex
 	large map[*share]time.Time // the shares above sparedBytes, and since when they are
@@ -105,6 +106,7 @@ func (b *budget) await(ctx context.Context) error {
 	for b.exhausted() {
 		if a := b.largestStalled(); a != nil {
 			a.evict()
+			b.evicted.Add(1)
 		} else if err := sleep(ctx, budgetPause); err != nil {
 			return err
 		}

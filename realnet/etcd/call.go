@@ -62,7 +62,9 @@ func (s *Server) register(service grpc.ServiceDesc) {
 }
 
 // intercept stands around every call: it counts it, names its caller, and gives its error etcd's words.
-func (s *Server) intercept(_ any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, serve grpc.StreamHandler) error {
+func (s *Server) intercept(_ any, stream grpc.ServerStream, info *grpc.StreamServerInfo, serve grpc.StreamHandler) (err error) {
+	m, began := s.meters.begin(info.FullMethod)
+	defer func() { m.end(stream.Context(), began, err) }()
 	c := connOf(stream.Context())
 	defer s.endCall(c)
 	if !s.beginCall(c) {

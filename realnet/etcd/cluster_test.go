@@ -51,8 +51,9 @@ func newCluster(t *testing.T, n int, limits guard.Limits) *cluster {
 		require.NoError(t, ca.Issue(authority.Subject{Name: name, Node: true}))
 		cfg := realnet.Config{ClusterID: "ricky", Name: name, Home: t.TempDir(), LeasePeriod: time.Duration(n) * time.Second, StoreCache: 8 << 20, Limits: limits,
 			PeerListener: nettest.Listen(t, "127.0.0.1:0"), ClientListener: nettest.Listen(t, "127.0.0.1:0"), EtcdListener: nettest.Listen(t, "127.0.0.1:0"),
-			TLS:  realnet.TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(name), Key: ca.KeyPath(name)}, Service: true},
-			Etcd: c.startPort, EtcdProgressPeriod: 100 * time.Millisecond}
+			AdminListener: nettest.Listen(t, "127.0.0.1:0"),
+			TLS:           realnet.TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(name), Key: ca.KeyPath(name)}, Service: true},
+			Etcd:          c.startPort, EtcdProgressPeriod: 100 * time.Millisecond}
 		node := peer.Node{Name: name, IPs: []string{"127.0.0.1"}, MessagingPort: nettest.PortOf(cfg.PeerListener),
 			ClientPort: nettest.PortOf(cfg.ClientListener), EtcdPort: nettest.PortOf(cfg.EtcdListener)}
 		c.nodes, configs = append(c.nodes, node), append(configs, cfg)

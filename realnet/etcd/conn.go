@@ -57,6 +57,8 @@ func (s *Server) newConn(nc net.Conn) *conn {
 	identity := tlsport.Describe(nc).Identity
 	c := &conn{Conn: nc, user: command.UserNamed(identity.Name), isNode: identity.Verified && identity.Node, received: dataCounter{skip: prefaceBytes}}
 	c.ctx, c.end = context.WithCancel(s.ctx)
+	s.connections.Add(1)
+	context.AfterFunc(c.ctx, func() { s.connections.Add(-1) })
 	c.requests.budget, c.requests.evict = s.requests, c.evict
 	c.answers.budget, c.answers.evict = s.answers, c.evict
 	return c

@@ -18,4 +18,5 @@
 //	watch, watchstream, hub  one watcher; all of one stream; waking those that an event concerns
 //	lease, cluster           leases; status, members and maintenance
 //	conn, budget             connection slots and memory
+//	stats                    figures for the admin port
 package etcd

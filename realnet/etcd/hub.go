@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/revised"
@@ -28,6 +29,8 @@ type hub struct {
 	index  revised.Index
 	weight int // of all watchers
 	woken  int // by the running advance
+
+	watchers atomic.Int64
 }
 
 // runHub wakes the watchers that new events concern, until the port is closed.
@@ -85,6 +88,7 @@ func (h *hub) subscribe(ws *watchStream, w *watcher, space revised.Reader, maxWe
 		_ = h.index.Advance(space) // past what nobody has watched; the watcher meets the same error
 	}
 	h.weight, ws.weight = h.weight+w.weight(), ws.weight+w.weight()
+	h.watchers.Add(1)
 	w.subscription = h.index.Subscribe(w.Span, func() {
 		h.woken++
 		ws.markLocked(w)
@@ -97,6 +101,7 @@ func (h *hub) unsubscribe(ws *watchStream, w *watcher) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.weight, ws.weight = h.weight-w.weight(), ws.weight-w.weight()
+	h.watchers.Add(-1)
 	h.index.Unsubscribe(w.subscription)
 }
 

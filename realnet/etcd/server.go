@@ -40,6 +40,9 @@ type Server struct {
 	calls                  atomic.Int64 // under way
 	largeReads, watchReads turns
 
+	meters      methodMeters
+	connections atomic.Int64 // open
+
 	applied     applied
 	answered    atomic.Uint64 // an instance that has all updates whose answers this node has passed back
 	readIndexes readIndexes
@@ -80,6 +83,7 @@ func Start(cfg front.Config, node front.Node, listeners []net.Listener) front.Po
 		pb.Maintenance_ServiceDesc, check, relayService} {
 		s.register(service)
 	}
+	s.meters = newMethodMeters(s.grpc.GetServiceInfo())
 	s.wg.Go(s.runHub)
 	for _, l := range listeners {
 		s.wg.Go(func() { _ = s.grpc.Serve(listener{l, s}) }) // it returns when the listener is closed

@@ -14,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/access"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/meter"
 )
 
 // Start serves the listeners until the Port is closed. Under TLS they yield a *tlsport.Conn.
@@ -24,8 +25,28 @@ type Port interface {
 	// Published says that the Replica may have published something. The node's loop calls it after each
 	// Flush, so it must not block.
 	Published()
+	// Stats returns the port's figures. Any goroutine may ask.
+	Stats() Stats
 	// Close closes the listeners, ends all calls and waits for them.
 	Close()
+}
+
+// Stats describes a Port. Counts are since the start of the process.
+type Stats struct {
+	Connections  int64         `json:"connections"` // open, those of other nodes too
+	Watchers     int           `json:"watchers"`
+	RequestBytes int64         `json:"request_bytes"` // held, beyond what each connection is spared
+	AnswerBytes  int64         `json:"answer_bytes"`  // the same
+	Evicted      uint64        `json:"evicted"`       // connections that were ended for the memory that they held
+	Methods      []MethodStats `json:"methods"`       // those that have been called, by name
+}
+
+// MethodStats describes the calls of one method. A call that is passed on counts where its client is.
+type MethodStats struct {
+	Name      string            `json:"name"` // such as KV/Put; "unknown" for all that aren't offered
+	UnderWay  int64             `json:"under_way"`
+	Ended     map[string]uint64 `json:"ended"` // by gRPC's name of the code
+	Durations *meter.Histogram  `json:"-"`     // nil for a stream
 }
 
 // Config is what a Port needs to know of its node.

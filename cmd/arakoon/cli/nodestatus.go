@@ -165,6 +165,9 @@ func notes(p *admin.StatusPage) string {
 		add(true, dc+" is waived")
 	}
 	add(p.Watch.Watchers > 0, fmt.Sprintf("watchers: %d, the slowest %d instances and %.1f s behind", p.Watch.Watchers, p.Watch.BehindInstances, p.Watch.BehindSeconds))
+	if p.Etcd != nil && !p.Witness {
+		add(true, p.Etcd.String())
+	}
 	add(p.ReadOnly, "read-only")
 	add(p.Witness, "witness")
 	return strings.Join(slices.Concat(list, p.PeerTrouble, p.Differences), "; ")

@@ -1,0 +1,43 @@
+package etcd
+
+import (
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+)
+
+func TestMetrics_TellOfCallsWatchersAndKeys(t *testing.T) {
+	c := newCluster(t, 1, guard.Limits{})
+	c.awaitMetrics("revision 1", "keys 0")
+	conn := c.dial(0, "root")
+	c.put(conn, "k", "v")
+	_, err := pb.NewKVClient(conn).Put(c.ctx, &pb.PutRequest{Key: []byte("k"), Lease: 7})
+	require.Error(t, err)
+	require.Error(t, conn.Invoke(c.ctx, "/a.Stranger/Method", &pb.PutRequest{}, &pb.PutResponse{}))
+	c.watch(conn).create(&pb.WatchCreateRequest{Key: []byte("k")})
+	c.awaitMetrics("revision 2", "keys 1", "watchers 1", "connections 2", `calls_under_way{method="Watch/Watch"} 1`,
+		`calls_total{code="OK",method="KV/Put"} 1`, `calls_total{code="NotFound",method="KV/Put"} 1`,
+		`calls_total{code="Unimplemented",method="unknown"} 1`, `call_duration_seconds_count{method="KV/Put"} 2`)
+	require.NoError(t, conn.Close())
+	c.awaitMetrics("watchers 0", "connections 1", `calls_total{code="Canceled",method="Watch/Watch"} 1`)
+}
+
+func (c *cluster) awaitMetrics(lines ...string) {
+	web := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	nettest.Eventually(c.t, "the metrics have "+strings.Join(lines, ", "), func() bool {
+		response, err := web.Get("http://" + c.servers[0].AdminAddr().String() + "/metrics")
+		require.NoError(c.t, err)
+		defer response.Body.Close()
+		page, err := io.ReadAll(response.Body)
+		require.NoError(c.t, err)
+		return !slices.ContainsFunc(lines, func(l string) bool { return !strings.Contains(string(page), "\narakoon_etcd_"+l+"\n") })
+	})
+}
