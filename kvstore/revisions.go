@@ -51,6 +51,20 @@ func (v *View) CheckRevised(user string, request revised.Request) error {
 	return command.Errorf(command.CodeUnknownFailure, "this node can't read its store: %v", r.Err())
 }
 
+// CheckLeases returns nil if a user may use the leases of a request (revised.LeasesUsed): each has no key, or one that
+// the user may write. So a stranger's key doesn't get onto a lock's lease, and if one does, its holder can still
+// keep it alive. The master checks this before it proposes; it is not checked again.
+func (v *View) CheckLeases(user string, request revised.Request) (denial error) {
+	ids := revised.LeasesUsed(request)
+	for i := 0; v.revised != nil && i < len(ids) && denial == nil; i++ {
+		revised.EachKeyOfLease(v.Revised(), ids[i], func(key string) bool {
+			denial = v.policy.Require(user, command.Grant{Role: command.RoleWrite, Prefix: key})
+			return denial != nil
+		})
+	}
+	return denial
+}
+
 // features returns the names of those that are on.
 func (v *View) features() []string {
 	if v.revised == nil {

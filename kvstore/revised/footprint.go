@@ -1,5 +1,7 @@
 package revised
 
+import "slices"
+
 // ReadOnly reports whether a request is a query: it changes nothing, whichever branches are taken.
 func ReadOnly(request Request) bool {
 	only := true
@@ -68,6 +70,25 @@ func FootprintOf(r Reader, request Request) (f Footprint) {
 		}
 	})
 	return f
+}
+
+// LeasesUsed returns the leases to which a request may attach a key, or whose ID it asks for.
+func LeasesUsed(request Request) (ids []int64) {
+	walk(request, func(r Request) {
+		if p, isPut := r.(Put); isPut && p.Lease != 0 {
+			ids = append(ids, p.Lease)
+		} else if g, isGrant := r.(Grant); isGrant && g.ID != 0 {
+			ids = append(ids, g.ID)
+		}
+	})
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// EachKeyOfLease visits keys until visit returns false, which must not use r. The caller looks at r.Err afterwards.
+func EachKeyOfLease(r Reader, id int64, visit func(key string) bool) {
+	prefix := attachedTo(id)
+	r.Ascend(prefix, prefixEnd(prefix), func(key string, _ []byte) bool { return visit(key[len(prefix):]) })
 }
 
 func spansOfLease(r Reader, id int64) (spans []Span) {

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
@@ -61,6 +62,9 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 	response.DbSizeQuota = response.DbSize + int64(st.DiskFree)
 	if err != nil {
 		response.Errors = append(response.Errors, status.Convert(statusOf(err)).Message())
+	}
+	if !s.followsMaster() {
+		response.Errors = append(response.Errors, rpctypes.ErrNoLeader.Error())
 	}
 	if st.Waiting != "" {
 		response.Errors = append(response.Errors, st.Waiting)

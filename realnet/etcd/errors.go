@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
@@ -22,7 +23,7 @@ var (
 	errStarting       = status.Error(codes.Unavailable, "arakoon: this node has just started, and doesn't know the users yet: ask another")
 	errNoState        = status.Error(codes.Unavailable, "arakoon: this node has no state that may be read: ask another")
 	errRestoring      = status.Error(codes.Unavailable, "arakoon: "+revised.ErrRestoring.Error())
-	errNoService      = status.Error(codes.Unimplemented, "arakoon: this service of etcd is not offered; for users and roles see arakoon user --help")
+	errNoService      = status.Error(codes.Unimplemented, "arakoon: this call of etcd is not offered. Users, members, the leader and snapshots have commands: arakoon user, member, master move, node backup")
 )
 
 // etcdErrors has what clients know by its code and text.
@@ -61,7 +62,10 @@ var storeErrors = map[command.Code]error{
 
 // statusOf returns an error as a client gets it.
 func statusOf(err error) error {
-	if _, isStatus := status.FromError(err); isStatus {
+	if st, isStatus := status.FromError(err); isStatus {
+		if st.Code() == codes.Unimplemented && !strings.HasPrefix(st.Message(), "arakoon: ") {
+			return errNoService
+		}
 		return err
 	}
 	for _, e := range etcdErrors {

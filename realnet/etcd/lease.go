@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -17,13 +18,17 @@ import (
 // LeaseGrant makes a lease.
 func (s *Server) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	return atMaster(ctx, s, pb.Lease_LeaseGrant_FullMethodName, r, func(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
-		result, err := s.update(ctx, revised.Grant{ID: r.ID, TTL: r.TTL})
+		result, err := s.update(ctx, revised.Grant{ID: r.ID, TTL: max(r.TTL, s.minTTL())})
 		if err != nil {
 			return nil, err
 		}
 		return &pb.LeaseGrantResponse{Header: s.header(result.Revision), ID: result.Leases[0].ID, TTL: result.Leases[0].TTL}, nil
 	})
 }
+
+// minTTL is the shortest lease in seconds. Clients renew after a third of the length that they were given, and
+// give the lease up at its end: the two thirds between must outlast an election.
+func (s *Server) minTTL() int64 { return int64(math.Ceil(2 * s.cfg.LeasePeriod.Seconds())) }
 
 // LeaseRevoke ends a lease and deletes its keys.
 func (s *Server) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
@@ -61,9 +66,9 @@ func (s *Server) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 	}
 }
 
-// keepAlive needs the roles that a revocation does: else any user could keep another's lock for ever.
+// keepAlive is for those that may use the lease: else any user could keep another's lock for ever.
 func (s *Server) keepAlive(ctx context.Context, r *pb.LeaseKeepAliveRequest) (*pb.LeaseKeepAliveResponse, error) {
-	st, err := s.consult(ctx, keeper.KeepAlive{ID: r.ID}, revised.Revoke{ID: r.ID})
+	st, err := s.consult(ctx, keeper.KeepAlive{ID: r.ID}, revised.Grant{ID: r.ID})
 	return &pb.LeaseKeepAliveResponse{Header: s.header(st.Revision), ID: r.ID, TTL: st.Lease.TTL}, err
 }
 

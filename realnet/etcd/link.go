@@ -1,8 +1,10 @@
 package etcd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"math"
 	"net"
@@ -129,7 +131,7 @@ func (l *link) carry(client *grpc.ClientConn) error {
 	slow := time.AfterFunc(l.server.cfg.LeasePeriod, l.end) // the calls that wait look for the master again
 	stream, err := client.NewStream(l.ctx, &relayService.Streams[0], relayMethod, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	if err == nil {
-		err = stream.RecvMsg(&wrapperspb.BytesValue{}) // the greeting: nothing is sent to a node that refuses the stream
+		err = l.server.checkGreeting(stream)
 	}
 	if slow.Stop(); err != nil {
 		return err
@@ -145,6 +147,25 @@ func (l *link) carry(client *grpc.ClientConn) error {
 			answers <- a
 		}
 	}
+}
+
+// greeting is the first message to a node that has opened a link: a hash of the cluster's incarnation.
+func (s *Server) greeting() []byte {
+	sum := sha256.Sum256([]byte(s.cfg.ClusterID + " " + s.node.Status().Cluster.String()))
+	return sum[:]
+}
+
+var errOtherCluster = errors.New("a node of another cluster answers at its etcd_port. Next: correct that option in this node's file")
+
+// checkGreeting keeps calls from a node that refuses the stream, and from another cluster, which would execute
+// them. An earlier build's greeting is empty.
+func (s *Server) checkGreeting(stream grpc.ClientStream) error {
+	var greeting wrapperspb.BytesValue
+	err := stream.RecvMsg(&greeting)
+	if err == nil && len(greeting.Value) > 0 && !bytes.Equal(greeting.Value, s.greeting()) {
+		return errOtherCluster
+	}
+	return err
 }
 
 func (l *link) send(stream grpc.ClientStream) {

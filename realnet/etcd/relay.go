@@ -100,7 +100,7 @@ func (s *Server) serveLink(stream grpc.ServerStream) error {
 		defer sending.Unlock()
 		_ = stream.SendMsg(answer) // an error shows at the next receive
 	}
-	if err := stream.SendMsg(&wrapperspb.BytesValue{}); err != nil {
+	if err := stream.SendMsg(wrapperspb.Bytes(s.greeting())); err != nil {
 		return err
 	}
 	for {

@@ -70,6 +70,7 @@ func (c *cluster) leasesLiveAndEnd(conns []*grpc.ClientConn) {
 	}
 	brief, err := leases.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: 1})
 	require.NoError(c.t, err)
+	require.EqualValues(c.t, 6, brief.TTL, "it wouldn't outlast an election")
 	nettest.Eventually(c.t, "the lease ends", func() bool {
 		left, err := leases.LeaseTimeToLive(c.ctx, &pb.LeaseTimeToLiveRequest{ID: brief.ID})
 		return err == nil && left.TTL == -1
@@ -92,6 +93,8 @@ func (c *cluster) rolesHoldThroughAFollower() {
 	require.ErrorIs(t, err, rpctypes.ErrGRPCPermissionDenied)
 	require.Equal(t, codes.PermissionDenied, c.putOnLink(c.dial(master, "alice"), "root"), "a user's link speaks for another")
 
+	c.leasesAreThoseOfTheirKeys(alice, c.dial(master, "root"))
+
 	w := c.watch(alice)
 	require.Equal(t, reasonDenied, w.create(&pb.WatchCreateRequest{Key: []byte("k")}).CancelReason)
 	require.False(t, w.create(&pb.WatchCreateRequest{Key: []byte("a/1")}).Canceled)
@@ -100,6 +103,37 @@ func (c *cluster) rolesHoldThroughAFollower() {
 	last := w.next()
 	require.Empty(t, last.Events, "an event after the role was revoked")
 	require.Equal(t, reasonDenied, last.CancelReason)
+}
+
+func (c *cluster) leasesAreThoseOfTheirKeys(alice, root *grpc.ClientConn) {
+	attach := func(conn *grpc.ClientConn, key string) error {
+		_, err := pb.NewKVClient(conn).Put(c.ctx, &pb.PutRequest{Key: []byte(key), Lease: 9})
+		return err
+	}
+	keepAlive := func() error {
+		stream, err := pb.NewLeaseClient(alice).LeaseKeepAlive(c.ctx)
+		require.NoError(c.t, err)
+		require.NoError(c.t, stream.Send(&pb.LeaseKeepAliveRequest{ID: 9}))
+		_, err = stream.Recv()
+		return err
+	}
+	_, err := pb.NewLeaseClient(root).LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: 9, TTL: 600})
+	require.NoError(c.t, err)
+	require.NoError(c.t, attach(root, "a lock"))
+	require.ErrorIs(c.t, attach(alice, "a/2"), rpctypes.ErrGRPCPermissionDenied)
+	require.ErrorIs(c.t, keepAlive(), rpctypes.ErrGRPCPermissionDenied)
+	require.NoError(c.t, attach(root, "a/2"))
+	require.NoError(c.t, keepAlive(), "another's key on her lease ends it")
+}
+
+// A wrong port in one file leads to a node of the same name in another cluster.
+func TestLink_IsNotTakenToAnotherCluster(t *testing.T) {
+	c, other := newCluster(t, 1, guard.Limits{}), newCluster(t, 1, guard.Limits{})
+	for conn, want := range map[*grpc.ClientConn]error{c.dial(0, "root"): nil, other.dial(0, "root"): errOtherCluster} {
+		stream, err := conn.NewStream(c.ctx, &relayService.Streams[0], relayMethod)
+		require.NoError(t, err)
+		require.Equal(t, want, c.ports[0].checkGreeting(stream))
+	}
 }
 
 // putOnLink opens a link as a node would, and returns the outcome of a put in a user's name.

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -82,7 +83,7 @@ func (s *Server) authorize(ctx context.Context, request revised.Request) (denial
 		if err != nil {
 			return err
 		}
-		denial = view.CheckRevised(callerOf(ctx).user, request)
+		denial = cmp.Or(view.CheckRevised(callerOf(ctx).user, request), view.CheckLeases(callerOf(ctx).user, request))
 		if view.Release(); denial == nil {
 			break
 		}

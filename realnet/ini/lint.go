@@ -26,6 +26,20 @@ func (l *loader) lint(cfg *Config) {
 		l.lintSection(place, s)
 	}
 	l.lintLoopback(cfg)
+	l.lintEtcdPorts(cfg)
+}
+
+// lintEtcdPorts refuses a port that can't be served, and warns of a possible master that others can't pass calls on to.
+func (l *loader) lintEtcdPorts(cfg *Config) {
+	some := slices.ContainsFunc(cfg.Nodes, func(n Node) bool { return n.EtcdPort != 0 })
+	for _, n := range cfg.Nodes {
+		switch line := l.line(l.file.Section(n.Name), "etcd_port"); {
+		case n.EtcdPort != 0 && (n.Witness || cfg.ReadOnly):
+			l.fail(line, ExitConfig, "etcd_port in ["+n.Name+"]: a witness or a read-only node can't serve etcd's clients", "remove that line")
+		case n.EtcdPort == 0 && some && !n.Witness && !n.Learner:
+			l.warn(n.Line, "[%s] has no etcd_port: while it is master, no node can serve etcd's clients", n.Name)
+		}
+	}
 }
 
 // lintLoopback warns of nodes that only their own machine can reach, where others are elsewhere.

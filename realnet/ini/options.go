@@ -122,7 +122,7 @@ var Options = []Option{
 	{Place: PlaceNode, Key: "messaging_port", Type: TypeInt, Default: "required", Meaning: "port of peers"},
 	{Place: PlaceNode, Key: "admin_port", Type: TypeInt, Meaning: "port of the admin listener (`/`, `/statusz`, `/livez`, `/readyz`, `/metrics`); none without it", Ours: true},
 	{Place: PlaceNode, Key: "admin_ip", Type: TypeString, Default: "127.0.0.1", Meaning: "address of the admin listener. With a host name that stands in `ip` too it listens on every address of its machine; any other name is looked up once, at the start", Ours: true},
-	{Place: PlaceNode, Key: "etcd_port", Type: TypeInt, Meaning: "port of [etcd's clients](etcd.md), with the TLS of the client port; none without it. Every node that may be master needs one, a witness can't have one", Ours: true},
+	{Place: PlaceNode, Key: "etcd_port", Type: TypeInt, Meaning: "port of [etcd's clients](etcd.md), with the TLS of the client port; none without it. Every node that may be master needs one, a witness or a read-only node can't have one", Ours: true},
 	{Place: PlaceNode, Key: "etcd_progress_ms", Type: TypeInt, Default: "5000", Meaning: "milliseconds between two progress notifications to a quiet watcher on `etcd_port` that has asked for them", Ours: true},
 	{Place: PlaceNode, Key: "home", Type: TypeString, Default: "required", Meaning: "directory of the node and of its store, `NODE.db`; must exist"},
 	{Place: PlaceNode, Key: "tlog_dir", Type: TypeString, Default: "home", Meaning: "directory of the transaction log; must exist"},

@@ -73,6 +73,9 @@ func openCluster(o devOptions) (*cluster.Cluster, error) {
 		return nil, err
 	}
 	for _, n := range c.Config().Nodes {
+		if o.etcd && n.EtcdPort == 0 {
+			return nil, fmt.Errorf("the cluster in %s was made without --etcd: remove that folder, or take another --dir", c.Dir())
+		}
 		if running, err := offline.Running(n.TLogDir); running || err != nil {
 			return nil, errors.Join(err, fmt.Errorf("%s runs already in %s: stop it first, or take another --dir", n.Name, c.Dir()))
 		}

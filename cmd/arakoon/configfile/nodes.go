@@ -62,6 +62,9 @@ func (e *editor) set(n Node) error {
 	if n.Port == 0 && placed.ClientPort == like.ClientPort && like.AdminPort != 0 {
 		placed.MessagingPort, placed.AdminPort = like.MessagingPort, like.AdminPort
 	}
+	if like.EtcdPort != 0 { // as far from the client port as there
+		placed.EtcdPort = like.EtcdPort + placed.ClientPort - like.ClientPort
+	}
 	if was == nil {
 		e.addNode(&placed)
 	} else {

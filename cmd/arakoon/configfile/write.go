@@ -138,6 +138,9 @@ func (n Node) place(others []ini.Node, usualPort int, openAdmin bool) ini.Node {
 func addressEntries(n *ini.Node) []ini.Entry {
 	entries := []ini.Entry{{Key: "ip", Value: n.IPs[0]}, {Key: "client_port", Value: strconv.Itoa(n.ClientPort)},
 		{Key: "messaging_port", Value: strconv.Itoa(n.MessagingPort)}, {Key: "admin_port", Value: strconv.Itoa(n.AdminPort)}}
+	if n.EtcdPort != 0 {
+		entries = append(entries, ini.Entry{Key: "etcd_port", Value: strconv.Itoa(n.EtcdPort)})
+	}
 	if n.AdminIP != "" {
 		entries = append(entries, ini.Entry{Key: "admin_ip", Value: n.AdminIP})
 	}
