@@ -309,7 +309,7 @@ quickbench: ## updates and reads per second beside an echo of the same frames (Q
 	@bin/arakoon-lab quickbench $(QUICKBENCH)
 
 .PHONY: bench-peers
-bench-peers: ## the same loads on ours, on etcd and on an earlier build, with goals; five minutes (BENCH="--against BINARY --only updates")
+bench-peers: ## the same loads on ours, on etcd and on an earlier build, with goals; six minutes (BENCH="--against BINARY --only updates")
 	@$(BUILD) -o bin/ ./cmd/arakoon
 	@$(GO) build -C cmd/arakoon-lab/etcdjudge -buildvcs=false -o $(CURDIR)/bin/etcd-judge/etcd go.etcd.io/etcd/server/v3
 	@$(GO) build -C cmd/arakoon-lab/etcdjudge/benchpeers -buildvcs=false -o $(CURDIR)/bin/bench-peers .

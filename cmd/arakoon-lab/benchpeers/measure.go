@@ -153,23 +153,25 @@ func (s *session) settle(ctx context.Context, pids []int) {
 	}
 }
 
-// watch returns what reports whether the processes have done more since than idle ones do. Writes count, for
-// they take little processor time, and delay the syncs of others.
+// watch returns what reports whether one of the processes has done more since than an idle one does. Writes count,
+// for they take little processor time, and delay the syncs of others.
 func watch(pids []int) (busy func() bool) {
-	const idleShare, ticks, idleBytes = 20, 20 * time.Millisecond, 512 << 10
-	began, used, bytes := time.Now(), lab.CPUTime(pids...), written(pids)
+	const idlePercent, rounding, idleBytes = 4, 20 * time.Millisecond, 256 << 10
+	began, used, bytes := time.Now(), map[int]time.Duration{}, map[int]int64{}
+	for _, pid := range pids {
+		used[pid], bytes[pid] = lab.CPUTime(pid), written(pid)
+	}
 	return func() bool {
-		return lab.CPUTime(pids...)-used > time.Since(began)/idleShare+ticks || written(pids)-bytes > idleBytes
+		idle := time.Since(began)*idlePercent/100 + rounding
+		return slices.ContainsFunc(pids, func(pid int) bool {
+			return lab.CPUTime(pid)-used[pid] > idle || written(pid)-bytes[pid] > idleBytes
+		})
 	}
 }
 
-// written is how many bytes the processes have written so far; zero where the system doesn't say.
-func written(pids []int) (sum int64) {
-	for _, pid := range pids {
-		var read, wrote int64
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
-		_, _ = fmt.Sscanf(string(text), "rchar: %d\nwchar: %d", &read, &wrote)
-		sum += wrote
-	}
-	return sum
+// written is how many bytes a process has written so far; zero where the system doesn't say.
+func written(pid int) (bytes int64) {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
+	_, _ = fmt.Sscanf(string(text), "rchar: %d\nwchar: %d", new(int64), &bytes)
+	return bytes
 }
