@@ -96,7 +96,7 @@ func (s *session) startBuilds(ctx context.Context, tls bool) (err error) {
 }
 
 func (s *session) startNodes(ctx context.Context, name, binary string, tls bool) (*Cluster, error) {
-	ctx, cancel := context.WithTimeout(ctx, lab.MasterPatience)
+	ctx, cancel := context.WithTimeout(ctx, 2*lab.MasterPatience)
 	defer cancel()
 	nodes, err := s.Open(name, cluster.Options{Binary: binary, TLS: tls, ClearText: !tls})
 	if err == nil {
@@ -106,7 +106,10 @@ func (s *session) startNodes(ctx context.Context, name, binary string, tls bool)
 		return nil, fmt.Errorf("%s: %w", binary, err)
 	}
 	c := describe(name, nodes)
-	return c, errors.Join(c.fill(ctx), checkpoint(ctx, nodes))
+	if err := errors.Join(c.fill(ctx), checkpoint(ctx, nodes)); err != nil {
+		return nil, err
+	}
+	return c, c.warm(ctx)
 }
 
 func describe(name string, nodes *cluster.Cluster) *Cluster {
@@ -148,6 +151,20 @@ func (c *Cluster) fill(ctx context.Context) error {
 		return err
 	}
 	return errors.Join(c.data.Fill(ctx, store, timeout), store.Close())
+}
+
+// warm lets the master allocate until its garbage collector has run. Until then each allocation touches new
+// pages, and a range costs three times as much: the rounds would measure which cluster gets past that first.
+func (c *Cluster) warm(ctx context.Context) error {
+	const ranges = 5000 // each allocates more than 120 KB, and a node collects after 512 MiB
+	store, err := c.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	run := c.data.Start(ctx, load(bench.Ranges, 4, 1000), store)
+	for run.Total() < ranges && run.Wait(ctx, settleStep) {
+	}
+	return errors.Join(run.Stop(), store.Close())
 }
 
 // verify checks that no acknowledged update is lost.

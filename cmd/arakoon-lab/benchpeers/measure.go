@@ -18,7 +18,7 @@ const (
 	// A measurement begins when all clusters have been idle for settleStep.
 	settleStep = 100 * time.Millisecond
 	// patiencePerRound bounds the time that goes into waiting for that, and into repeating, so that a run ends on time.
-	patiencePerRound = 12 * time.Second
+	patiencePerRound = 10 * time.Second
 	// tries is how often a measurement is made at most while other clusters disturb it.
 	tries = 3
 )
