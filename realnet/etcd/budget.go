@@ -144,14 +144,14 @@ func sleep(ctx context.Context, d time.Duration) error {
 // turns lets a few goroutines at a time make answers whose size isn't known before.
 type turns chan struct{}
 
-// acquire waits for a turn, and then for room in the budget. Unless it fails, release must follow.
+// acquire waits for a turn, and then for room in the budget, if there is one. Unless it fails, release must follow.
 func (t turns) acquire(ctx context.Context, b *budget) error {
 	select {
 	case t <- struct{}{}:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if !b.exhausted() {
+	if b == nil || !b.exhausted() {
 		return nil
 	}
 	err := b.await(ctx)

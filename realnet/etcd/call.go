@@ -76,6 +76,7 @@ func (s *Server) intercept(_ any, stream grpc.ServerStream, info *grpc.StreamSer
 	counted := &countedStream{ServerStream: stream, caller: caller{conn: c, user: c.user}}
 	counted.ctx = context.WithValue(stream.Context(), callerKey{}, &counted.caller)
 	defer counted.hold(0)
+	defer counted.setWorking(false)
 	return statusOf(serve(s, counted))
 }
 
@@ -97,6 +98,7 @@ type countedStream struct {
 	ctx       context.Context
 	caller    caller
 	lastBytes atomic.Int64 // bytes of the last request
+	working   atomic.Bool  // on the last request
 }
 
 // Context implements grpc.ServerStream.
@@ -109,13 +111,23 @@ func (s *countedStream) hold(bytes int) {
 	}
 }
 
+func (s *countedStream) setWorking(on bool) {
+	if was := s.working.Swap(on); on && !was {
+		s.caller.conn.countWork(1)
+	} else if was && !on {
+		s.caller.conn.countWork(-1)
+	}
+}
+
 // RecvMsg implements grpc.ServerStream.
 func (s *countedStream) RecvMsg(m any) error {
 	s.hold(0)
+	s.setWorking(false)
 	if err := s.ServerStream.RecvMsg(m); err != nil {
 		return err
 	}
 	s.hold(messagePrefixBytes + proto.Size(m.(proto.Message)))
+	s.setWorking(true)
 	return nil
 }
 
@@ -123,6 +135,7 @@ func (s *countedStream) RecvMsg(m any) error {
 func (s *countedStream) SendMsg(m any) error {
 	answers, bytes := &s.caller.conn.answers, messagePrefixBytes+proto.Size(m.(proto.Message))
 	answers.adjust(bytes)
+	s.setWorking(false)
 	err := s.ServerStream.SendMsg(m)
 	if err != nil {
 		answers.adjust(-bytes)

@@ -46,9 +46,11 @@ type conn struct {
 
 	requests, answers share
 	received, written dataCounter
+	trial             turns // one of its streams at a time waits for Server.trialReads
 
-	mu    sync.Mutex
-	calls int // under way
+	mu      sync.Mutex
+	calls   int // under way
+	working int // requests that have come, and wait for the node
 }
 
 func (s *Server) newConn(nc net.Conn) *conn {
@@ -56,6 +58,7 @@ func (s *Server) newConn(nc net.Conn) *conn {
 	guard.BoundUnsent(nc)
 	identity := tlsport.Describe(nc).Identity
 	c := &conn{Conn: nc, user: command.UserNamed(identity.Name), isNode: identity.Verified && identity.Node, received: dataCounter{skip: prefaceBytes}}
+	c.trial = make(turns, 1)
 	c.ctx, c.end = context.WithCancel(s.ctx)
 	s.connections.Add(1)
 	context.AfterFunc(c.ctx, func() { s.connections.Add(-1) })
@@ -104,13 +107,22 @@ func (c *conn) evict() {
 func (c *conn) countCalls(n int) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.calls += n; c.calls > 0 {
-		c.slot.SetBusy()
-	} else {
-		c.slot.SetIdle()
+	if c.calls += n; c.calls == 0 {
 		c.requests.clear(false) // what is left belonged to calls that were given up
 	}
 	return c.calls
+}
+
+// countWork notes that the node has begun to work on n requests, or has ended if n is negative. Only that makes
+// the connection busy: else open streams would keep all slots from newcomers.
+func (c *conn) countWork(n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.working += n; c.working > 0 {
+		c.slot.SetBusy()
+	} else {
+		c.slot.SetIdle()
+	}
 }
 
 // localAddr carries a connection through gRPC, which tells a call its addresses and nothing else of it.

@@ -92,7 +92,9 @@ func (s *Server) serveLink(stream grpc.ServerStream) error {
 	trusted := c.isNode && s.member(c.user).Name != ""
 	serve := func(r relayed) {
 		defer s.endCall(c)
+		c.countWork(1)
 		answer := s.answerRelayed(ctx, trusted, r)
+		c.countWork(-1)
 		c.requests.adjust(-len(r.body))
 		c.answers.adjust(len(answer.Value)) // while it waits for its turn
 		defer c.answers.adjust(-len(answer.Value))

@@ -39,6 +39,7 @@ type Server struct {
 	requests, answers      *budget
 	calls                  atomic.Int64 // under way
 	largeReads, watchReads turns
+	trialReads             turns // of watchers that have waited for one of the others
 
 	meters      methodMeters
 	connections atomic.Int64 // open
@@ -72,7 +73,7 @@ func Start(cfg front.Config, node front.Node, listeners []net.Listener) front.Po
 	s := &Server{cfg: cfg, node: node, clusterID: numberOf(cfg.ClusterID), memberID: numberOf(cfg.Name),
 		warnings: guard.NewWarnings(cfg.Log.With("port", "etcd")), codec: &codec{CodecV2: encoding.GetCodecV2(grpcproto.Name)},
 		requests: newBudget(cfg.Limits.Scale(requestBytes)), answers: newBudget(cfg.Limits.Scale(answerBytes)),
-		largeReads: make(turns, 2), watchReads: make(turns, runtime.GOMAXPROCS(0)), links: map[string]*link{}}
+		largeReads: make(turns, 2), trialReads: make(turns, 1), watchReads: make(turns, runtime.GOMAXPROCS(0)), links: map[string]*link{}}
 	s.ctx, s.end = context.WithCancel(context.Background())
 	s.methods = map[string]grpc.MethodHandler{readIndexMethod: methodOf(s.ownReadIndex), keepAliveMethod: methodOf(s.keepAlive)}
 	s.grpc = grpc.NewServer(s.options()...)

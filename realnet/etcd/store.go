@@ -59,12 +59,16 @@ func (s *Server) queryUpTo(ctx context.Context, q revised.Request, serializable 
 	return s.evaluate(ctx, q, true, maxBytes)
 }
 
+// evaluate reads nothing for a client that has left: to ask and to cancel costs it next to nothing.
 func (s *Server) evaluate(ctx context.Context, q revised.Request, serializable bool, maxBytes int) (revised.Result, error) {
 	view, err := s.view(ctx, serializable)
 	if err != nil {
 		return revised.Result{}, err
 	}
 	defer view.Release()
+	if ctx.Err() != nil {
+		return revised.Result{}, refusalOfRead(ctx.Err())
+	}
 	if err := view.CheckRevised(callerOf(ctx).user, q); err != nil {
 		return revised.Result{}, err
 	}

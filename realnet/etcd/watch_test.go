@@ -34,3 +34,26 @@ func TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp(t *testing.T) {
 		require.Less(t, kept, 7*roundBytes/2, "more than the response that is being sent, and the next")
 	}
 }
+
+func TestWatch_SmallEventsPassWhileMemoryIsExhausted(t *testing.T) {
+	c := newCluster(t, 1, guard.Limits{})
+	conn, answers := c.dial(0, "root"), c.ports[0].answers
+	small, large := c.watch(conn), c.watch(conn)
+	answers.used.Add(2 * answers.capacity)
+	small.create(&pb.WatchCreateRequest{Key: []byte("small")})
+	large.create(&pb.WatchCreateRequest{Key: []byte("large")})
+	c.put(conn, "large", strings.Repeat("v", 2*sparedBytes))
+	c.put(conn, "small", "v")
+	require.Len(t, small.next().Events, 1)
+	nettest.Eventually(t, "the large event waits for memory", func() bool { return len(answers.turn) == 1 })
+	answers.used.Add(-2 * answers.capacity)
+	require.Len(t, large.next().Events, 1)
+}
+
+func TestConnection_WithOnlyOpenStreamsMakesWayForANewOne(t *testing.T) {
+	const slots = 8
+	c := newCluster(t, 1, guard.Limits{Connections: slots})
+	for range 2 * slots {
+		c.watch(c.dial(0, "root")).create(&pb.WatchCreateRequest{Key: []byte("k")})
+	}
+}

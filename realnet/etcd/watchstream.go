@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -20,6 +21,8 @@ const (
 	defaultProgressPeriod = 5 * time.Second
 	// roundBytes is after how many bytes of events a round ends, at the end of a revision.
 	roundBytes = 512 << 10
+	// briefWait is after how long a round that waits is tried as a small one.
+	briefWait = 100 * time.Millisecond
 )
 
 // watchStream is the watchers of one call. One goroutine reads their events and sends all responses, so
@@ -157,20 +160,58 @@ func (ws *watchStream) round() error {
 	if ws.progressWanted {
 		s.hub.schedule(ws, slices.Collect(maps.Values(ws.watchers))...)
 	}
-	if err := s.watchReads.acquire(ws.ctx, s.answers); err != nil {
-		return err
-	}
-	responses, err := ws.read(s.hub.poll(ws))
-	s.watchReads.release()
+	responses, err := ws.readInTurn()
 	if err = cmp.Or(err, ws.check()); err != nil {
 		return err
 	}
 	return ws.send(responses)
 }
 
+// readInTurn waits for a turn and for memory. If that takes long it tries whether the round needs no more than a
+// connection is spared, so that watchers that keep up don't wait behind those that never read.
+func (ws *watchStream) readInTurn() ([]*pb.WatchResponse, error) {
+	s := ws.server
+	marked := sync.OnceValue(func() []*watcher { return s.hub.poll(ws) })
+	read := func(ctx context.Context, t turns, b *budget) ([]*pb.WatchResponse, error) {
+		if t.acquire(ctx, b) != nil {
+			return nil, cmp.Or(ws.ctx.Err(), errMustWait)
+		}
+		defer t.release()
+		return ws.read(marked(), b == nil)
+	}
+	brief, cancel := context.WithTimeout(ws.ctx, briefWait)
+	defer cancel()
+	responses, err := read(brief, s.watchReads, s.answers)
+	if c := ws.caller.conn; errors.Is(err, errMustWait) && c.trial.acquire(ws.ctx, nil) == nil {
+		if c.answers.held() <= sparedBytes {
+			responses, err = read(ws.ctx, s.trialReads, nil)
+		}
+		c.trial.release()
+	}
+	if errors.Is(err, errMustWait) {
+		return read(ws.ctx, s.watchReads, s.answers)
+	}
+	return responses, err
+}
+
+var errMustWait = errors.New("the round must wait for memory")
+
+// isSmall tries a round on copies of the watchers.
+func isSmall(marked []*watcher, space revised.Reader) bool {
+	left := sparedBytes
+	for _, w := range marked {
+		trial := w.Watcher
+		batch, err := trial.Next(space, w.quiet, left)
+		if left -= proto.Size(&pb.WatchResponse{Events: each(batch.Events, eventOf)}); err != nil || left <= 0 || batch.More {
+			return false
+		}
+	}
+	return true
+}
+
 // read returns the responses of one round. Those watchers that have more are marked again, behind those
 // that got no turn.
-func (ws *watchStream) read(marked []*watcher) (responses []*pb.WatchResponse, err error) {
+func (ws *watchStream) read(marked []*watcher, onlySmall bool) (responses []*pb.WatchResponse, err error) {
 	if len(marked) == 0 {
 		return nil, nil
 	}
@@ -182,6 +223,9 @@ func (ws *watchStream) read(marked []*watcher) (responses []*pb.WatchResponse, e
 	space, err := spaceOf(view)
 	if err != nil {
 		return nil, err
+	}
+	if onlySmall && !isSmall(marked, space) {
+		return nil, errMustWait
 	}
 	var again []*watcher
 	var batch revised.Batch
@@ -228,6 +272,7 @@ func (ws *watchStream) send(responses []*pb.WatchResponse) (err error) {
 	if len(responses) == 0 {
 		return nil
 	}
+	ws.caller.conn.countWork(0) // it has not been idle, unlike one that never gets an event
 	answers, sizes := &ws.caller.conn.answers, each(responses, func(r *pb.WatchResponse) int { return proto.Size(r) })
 	for _, size := range sizes {
 		answers.adjust(size)

@@ -18,6 +18,8 @@ type attack struct {
 	play func(ctx context.Context, s *stage) error
 	// open says why a cluster in clear text can't stand it. There it is played only as a control.
 	open string
+	// etcd gives the nodes ports for etcd's clients.
+	etcd bool
 	// tlsOnly leaves it out of the list in clear text.
 	tlsOnly bool
 }
@@ -141,6 +143,18 @@ var attacks = []attack{
 	{name: "noise-with-names", play: noiseWithNames,
 		does:   "hellos with a new name each time, prologues with a new cluster each time, requests that aren't any",
 		breaks: "as noise-for-peers: each gives the log a line that it hasn't had"},
+	{name: "deaf-etcd-clients", etcd: true, begin: withEtcdKeys, play: deafEtcdClients,
+		does:   "100 connections to each etcd_port watch or read 4 MiB of keys on 20 streams each, and take no answer",
+		breaks: "a node keeps the answers, and nobody else gets one"},
+	{name: "idle-etcd-streams", etcd: true, begin: withEtcdKeys, play: idleEtcdStreams, length: withHandshakes(usualLength),
+		does:   "1,500 connections to each etcd_port watch a key that never changes, or begin calls and send no request",
+		breaks: "a connection with an open stream is taken for busy, and nobody else gets a place, at the client port neither"},
+	{name: "many-etcd-streams", etcd: true, begin: withEtcdKeys, play: manyEtcdStreams,
+		does:   "6 connections to each etcd_port open 8,000 streams each, and announce 2 MiB on them, or ask for all keys and reset them at once",
+		breaks: "each stream takes memory or a processor"},
+	{name: "huge-etcd-messages", etcd: true, begin: withEtcdKeys, play: hugeEtcdMessages,
+		does:   "40 connections to each etcd_port send messages of 8 MiB, and transactions of a million empty operations, one after the other",
+		breaks: "each takes fifty times its length in memory, and all processors to decode"},
 	{name: "curious-stranger", tlsOnly: true, begin: withRelays, play: curiousStranger,
 		open:   "in clear text everybody on the way reads along. Next: arakoon tls init",
 		does:   "a stranger without a valid certificate asks all ports in every way, listens at a dead node's addresses, and records what clients and nodes send",

@@ -84,6 +84,7 @@ func gather(s *stage) (*crowd, error) {
 		return large.Set(ctx, "bystander", make([]byte, 200<<10))
 	})
 	c.join(ctx, "a client that connects anew for each read", slowPace, c.comeAnew)
+	c.joinEtcd(ctx)
 	for _, name := range s.c.Names() {
 		c.join(ctx, "an operator who asks "+name+" for its status", slowPace, func(ctx context.Context) error {
 			_, err := s.c.Brief(ctx, name)

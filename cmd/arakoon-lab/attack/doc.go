@@ -26,8 +26,8 @@
 // equal digests and everything that was acknowledged.
 //
 // Where to read: attacks.go is the table; the attacks are in a file per kind (answers, watchers,
-// work, orders, connections, noise, identities, addresses, ballots, impostors, curious, floods).
-// client.go, peer.go and listen.go speak the protocols for them, credentials.go has their
+// work, orders, connections, noise, identities, addresses, ballots, impostors, curious, floods, etcd).
+// client.go, grpc.go, peer.go and listen.go speak the protocols for them, credentials.go has their
 // certificates. stage.go has the cluster of one attack, bystanders.go the well-behaved clients.
 //
 // All nodes end with the command, however it ends, and it ends by itself.

@@ -50,7 +50,7 @@ func (a *attack) run(ctx context.Context, o *run) (*result, error) {
 	r := &result{dir: filepath.Join(o.Dir, a.name)}
 	ctx, cancel := context.WithTimeout(ctx, longestAttack)
 	defer cancel()
-	s, err := openStage(&o.Lab, a.name)
+	s, err := openStage(&o.Lab, a.name, a.etcd)
 	if err != nil {
 		return r, err
 	}

@@ -50,8 +50,8 @@ type progress struct {
 // underTLS reports whether the clusters are locked as "arakoon tls init" does it.
 func underTLS() bool { return os.Getenv(cluster.TLSEnv) != "" }
 
-func openStage(o *lab.Lab, name string) (*stage, error) {
-	c, err := o.Open(name, cluster.Options{Lease: lease, Memory: addresses,
+func openStage(o *lab.Lab, name string, etcd bool) (*stage, error) {
+	c, err := o.Open(name, cluster.Options{Lease: lease, Memory: addresses, Etcd: etcd,
 		Settings: []cluster.Setting{{Key: "store_cache", Value: fmt.Sprint(cache)}}})
 	if err != nil {
 		return nil, err
