@@ -315,14 +315,15 @@ bench-peers: ## the same loads on ours, on etcd and on an earlier build, with go
 	@$(GO) build -C cmd/arakoon-lab/etcdjudge/benchpeers -buildvcs=false -o $(CURDIR)/bin/bench-peers .
 	@ETCD=bin/etcd-judge/etcd bin/bench-peers $(BENCH)
 
-.PHONY: bigstore catchup handover steady sites import
+.PHONY: bigstore catchup empty handover steady sites import
 bigstore: ## ten million keys: restart, memory, checkpoints, ranges, throughput (BIGSTORE=flags)
 catchup: ## a node that was away catches up by log and snapshot, under load (CATCHUP=flags)
+empty: ## a node that has lost its disk catches up with two million keys (EMPTY=flags)
 handover: ## the gap between two writes when mastership moves (HANDOVER=flags)
 steady: ## ten minutes of full load with checkpoints, rolls and collapse (STEADY=flags)
 sites: ## a datacentre is lost; the other one proves what was acknowledged (SITES=flags)
 import: ## a million entries of the OCaml Arakoon's log are imported, beside a load of the same keys (IMPORT=flags)
-bigstore catchup handover steady sites import:
+bigstore catchup empty handover steady sites import:
 	@$(BUILD) -o bin/ ./cmd/arakoon ./cmd/arakoon-lab
 	@bin/arakoon-lab trial $@ $($(shell echo $@ | tr a-z A-Z))
 
@@ -371,7 +372,7 @@ status: ## runs targets and writes their last lines into docs/status.md (WHAT='d
 
 NIGHTLY = lint "test RACE=1" regress "hunt FOR=10m" "hunt PROFILE=soak FOR=10m" builds simtest test-planted tla tla-traces oracle explore-members hunt-planted power treecrash \
 	etcd-judge etcd-watchers etcd-locks etcd-speed etcd-steady bench-peers \
-	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade functions heal members watch watch-cost tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup handover steady sites import client-module package fuzz
+	mutants torture "torture TINY=1" "torture TLS=1" "golden TLS=1" upgrade functions heal members watch watch-cost tls alerts "pictures PICTURES=--out=bin/pictures" attack "attack TLS=1" attack-planted outside names manifests bigstore catchup empty handover steady sites import client-module package fuzz
 
 .PHONY: ci
 ci: ## what continuous integration runs

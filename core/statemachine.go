@@ -75,6 +75,8 @@ type StateMachine interface {
 	// Checkpoints returns the instances of the newest durable checkpoint and of the
 	// one before, either of which a restart may find.
 	Checkpoints() (newest, older Instance)
+	// CheckpointBytes returns about how large the newest checkpoint is, without free space.
+	CheckpointBytes() int64
 	// Installed says that the newest checkpoint came by a snapshot, not from the log.
 	Installed() bool
 	// Digests returns the digests that are new since the last call. Not during Apply.

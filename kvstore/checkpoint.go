@@ -246,6 +246,15 @@ func (s *Store) Checkpoints() (newest, older core.Instance) {
 	return s.owner.file.tree.Meta().Applied, s.owner.file.tree.OlderApplied()
 }
 
+// CheckpointBytes implements core.StateMachine.
+func (s *Store) CheckpointBytes() int64 {
+	if s.owner.file == nil {
+		return 0
+	}
+	st := s.owner.file.tree.Stats()
+	return int64(st.Pages-st.FreePages) * pageBytes
+}
+
 // Installed implements core.StateMachine.
 func (s *Store) Installed() bool { return s.owner.file != nil && s.owner.file.tree.Meta().Installed }
 

@@ -45,6 +45,7 @@
 // # Snapshots
 //
 // A node that is asked for entries that its log no longer has offers its newest checkpoint.
+// So it does, once, if the peer would take longer to replay them than to install that.
 // The lagging node pulls it chunk by chunk into a file beside its store, and can resume from
 // another source that has the same snapshot. Then the running jobs drain, and four steps
 // follow: the file is verified and durably put in place; the state machine adopts it; the node
@@ -67,6 +68,7 @@
 //	upkeep.go      compression and removal of old log
 //	space.go       disks that fill up
 //	feed.go        catch-up of a peer by log
+//	offer.go       whether a snapshot is faster
 //	export.go      catch-up by snapshot: the sender
 //	install.go     catch-up by snapshot: the receiver
 //	diverged.go    replacing a store whose digest differs

@@ -132,8 +132,8 @@ func (r *Replica) reply(env core.Envelope, msg core.Message) {
 	r.output.Send = append(r.output.Send, answer)
 }
 
-// offerSnapshot offers the newest checkpoint to a peer whose entries the log can't supply. The
-// log is no longer kept for that peer, which needs none of it until it has the snapshot.
+// offerSnapshot offers the newest checkpoint to a peer whose entries the log can't supply, or only
+// slowly. The log is no longer kept for that peer, which needs none of it until it has the snapshot.
 func (r *Replica) offerSnapshot(feed core.Feed) {
 	newest, _ := r.sm.Checkpoints()
 	if newest < feed.From {
@@ -142,5 +142,6 @@ func (r *Replica) offerSnapshot(feed core.Feed) {
 	env := feed.Envelope
 	env.Msg = &core.SnapshotOffer{Instance: newest, Commit: feed.Commit}
 	r.upkeep.fed[env.To] = feedProgress{}
+	r.feeder.offers[env.To] = offer{to: env.ToInc, through: newest}
 	r.output.Send = append(r.output.Send, env)
 }

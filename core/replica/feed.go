@@ -19,7 +19,8 @@ const (
 // feeder sends chosen entries to peers that lack them.
 type feeder struct {
 	queue        []core.Feed
-	runningReads int // at most maxFeedReads
+	runningReads int     // at most maxFeedReads
+	offers       []offer // by seat
 }
 
 // push queues a peer's request for entries. A retransmission replaces the request that still
@@ -75,7 +76,13 @@ func (r *Replica) finishFeed(now core.Time, feed core.Feed, read *tlog.ReadJob) 
 	r.sendFeed(feed, entries)
 }
 
+// sendFeed answers a request with its first entries, unless they show that a snapshot is faster.
 func (r *Replica) sendFeed(feed core.Feed, entries []core.Entry) {
+	if r.snapshotIsFaster(feed, entries) {
+		r.offerSnapshot(feed)
+		return
+	}
+	r.noteSent(feed, entries)
 	env := feed.Envelope
 	env.Msg = &core.Entries{Commit: feed.Commit, Entries: entries}
 	r.output.Send = append(r.output.Send, env)

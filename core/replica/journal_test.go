@@ -19,6 +19,7 @@ type journal struct {
 	d      disk.Disk
 	freeze int // updates between freeze points; 0: none
 	needs  int64
+	size   int64 // that its checkpoint is said to have
 
 	kept
 	owner    core.Incarnation
@@ -259,6 +260,8 @@ func (j *journal) View() View {
 }
 
 // export reads one update per chunk.
+func (j *journal) CheckpointBytes() int64 { return j.size }
+
 type journalExport struct{ k kept }
 
 func (j *journal) Export() core.Export {

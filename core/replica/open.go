@@ -34,6 +34,9 @@ type Config struct {
 	FeedHold time.Duration
 	// ChunkBytes is about the size of a chunk of a snapshot; 0: 1 MiB.
 	ChunkBytes int
+	// MinSkippedBytes is how much replay of the log a snapshot must spare a peer that could do
+	// without it; 0: 32 MiB.
+	MinSkippedBytes int64
 	// CheckpointPeriod is the longest time that a change waits for a freeze point; 0:
 	// DefaultCheckpointPeriod.
 	CheckpointPeriod time.Duration
@@ -80,6 +83,7 @@ func (c *Config) setDefaults() {
 	c.TLogMaxSize = cmp.Or(c.TLogMaxSize, DefaultTLogMaxSize)
 	c.FeedHold = cmp.Or(c.FeedHold, feedHold)
 	c.ChunkBytes = cmp.Or(c.ChunkBytes, chunkBytes)
+	c.MinSkippedBytes = cmp.Or(c.MinSkippedBytes, minSkippedBytes)
 	c.CheckpointPeriod = cmp.Or(c.CheckpointPeriod, DefaultCheckpointPeriod)
 	c.Limits.setDefaults()
 }

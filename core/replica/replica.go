@@ -286,6 +286,7 @@ func (r *Replica) Peers() []core.Peer { return r.node.Peers() }
 func (r *Replica) updatePeers() {
 	r.output.Peers = r.node.Peers()
 	r.upkeep.fed = append(r.upkeep.fed, make([]feedProgress, len(r.output.Peers)-len(r.upkeep.fed))...)
+	r.feeder.offers = append(r.feeder.offers, make([]offer, len(r.output.Peers)-len(r.feeder.offers))...)
 }
 
 // check asserts the invariants that hold at the end of every Flush, in constant time.

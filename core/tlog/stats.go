@@ -37,3 +37,13 @@ func (l *Log) Stats() Stats {
 	}
 	return s
 }
+
+// BytesOf returns the length, uncompressed, of the segments that may hold entries from first through last.
+func (l *Log) BytesOf(first, last core.Instance) (bytes int64) {
+	for i := range l.segments {
+		if s := &l.segments[i]; !s.superseded && s.max >= first && s.min <= last {
+			bytes += s.end
+		}
+	}
+	return bytes
+}

@@ -60,8 +60,8 @@ func (n *Node) hearsLate() {
 	}
 }
 
-// OffersSnapshot takes in that a node has a peer take a snapshot: what that asked for, the log holds
-// no more, and so nothing is to be kept for it.
+// OffersSnapshot takes in that a node has a peer take a snapshot: nothing of what that asked for
+// is to be kept for it.
 func (n *Node) OffersSnapshot(to core.Seat) {
 	n.Fed[to] = n.wasFed[to]
 	n.Fed[to].Asked, n.Fed[to].gave = 0, 0 // what still comes answers an earlier question

@@ -45,6 +45,7 @@ const (
 	MarkCaughtUp
 	MarkSnapshot
 	MarkSnapshotResumed
+	MarkSnapshotFaster
 	MarkInstallWriting
 	MarkInstallRenamed
 	MarkInstallLog
@@ -113,8 +114,9 @@ var markTable = [markEnd]markInfo{
 	MarkStopsItself:     {"stops-itself", "a node stopped because its disk had failed it", 294},
 	MarkDiskRelieved:    {"disk-relieved", "a node whose disk had been full synced again", 154},
 	MarkCaughtUp:        {"caught-up", "a node caught up from a peer's log", 840},
-	MarkSnapshot:        {"snapshot", "a node behind the collapse point installed a snapshot", 404},
+	MarkSnapshot:        {"snapshot", "a node that was far behind installed a snapshot", 404},
 	MarkSnapshotResumed: {"snapshot-resumed", "a snapshot went on from another source", 0},
+	MarkSnapshotFaster:  {"snapshot-faster", "a node offered a snapshot in place of entries that its log had", 140},
 	MarkInstallWriting:  {"install-writing", "a node died while it wrote a snapshot down", 84},
 	MarkInstallRenamed:  {"install-renamed", "a node died with a snapshot in place, but not durably so", 0},
 	MarkInstallLog:      {"install-log", "a node died with a snapshot in place, before its log began above it", 0},

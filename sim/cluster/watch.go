@@ -138,7 +138,9 @@ func (k *watch) Sent(env *core.Envelope) {
 	case *core.Entries:
 		k.w.Nodes[env.From].Feeds(env.To, m)
 	case *core.SnapshotOffer:
-		k.w.Nodes[env.From].OffersSnapshot(env.To)
+		n := k.w.Nodes[env.From]
+		k.hitIf(n.Replica != nil && n.Fed[env.To].Asked >= max(n.Replica.Status(n.Clk.At(k.w.Now)).Log.Base, 1), MarkSnapshotFaster)
+		n.OffersSnapshot(env.To)
 	case *core.SnapshotFetch:
 		k.hitIf(!m.Begin && s.fetching && s.source != env.To, MarkSnapshotResumed)
 		s.fetching, s.source = true, env.To

@@ -117,6 +117,7 @@ type Options struct {
 	Pages         int // page cache, bytes
 	Slice         int // pages that a slice of a checkpoint writes, about; 0: the default, more than most checkpoints have
 	Chunk         int // of a snapshot, bytes; 0: the default
+	Skip          int // bytes of replay from which on a snapshot may take their place; 0: the default, more than a run writes
 	Vacuum        int // free pages from which on a store's file is made smaller; 0: the default, more than a run frees
 
 	Rot      int    // per slot of a class that loses durable bytes: it does
@@ -324,6 +325,7 @@ var Fields = append([]field{
 	intField("pages", 1<<12, 1<<30, func(o *Options) *int { return &o.Pages }),
 	intField("slice", 0, 1<<20, func(o *Options) *int { return &o.Slice }),
 	intField("chunk", 0, 1<<30, func(o *Options) *int { return &o.Chunk }),
+	intField("skip", 0, 1<<30, func(o *Options) *int { return &o.Skip }),
 	intField("vacuum", 0, 1<<20, func(o *Options) *int { return &o.Vacuum }),
 	ppmField("rot", func(o *Options) *int { return &o.Rot }),
 	ppmField("heads", func(o *Options) *int { return &o.Heads }),

@@ -131,6 +131,7 @@ func (o *Options) Files(c *replica.Config) {
 	if o.Room > 0 {
 		c.Limits = replica.Limits{Updates: o.Room, Reads: o.Room, Bytes: roomBytes, Log: 10 * roomBytes}
 	}
+	c.MinSkippedBytes = int64(o.Skip)
 	c.FeedHold = o.Lease * time.Duration(o.Hold) / 10
 }
 

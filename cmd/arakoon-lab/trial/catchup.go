@@ -41,7 +41,7 @@ type catchupTrial struct {
 func catchup(f *flag.FlagSet) func(ctx context.Context, b *bench) error {
 	t := catchupTrial{keys: load.Keys{Value: 100}}
 	f.IntVar(&t.keys.Count, "keys", 1_000_000, "keys in the store, each as likely as any other")
-	f.Int64Var(&t.updates, "updates", 1_000_000, "updates that the first follower misses; the second misses half of it")
+	f.Int64Var(&t.updates, "updates", 300_000, "updates that the first follower misses; the second misses half of it")
 	f.Float64Var(&t.share, "share", 0.5, "of the measured peak is the offered load")
 	f.DurationVar(&t.measure, "measure", 15*time.Second, "of the peak, and of the time before")
 	f.IntVar(&t.clients, "clients", 256, "clients of the peak")
@@ -137,7 +137,7 @@ func (t *catchupTrial) byLog(ctx context.Context) error {
 		return err
 	}
 	if p.Snapshots.Installed > 0 {
-		return errors.New("a snapshot was installed: the log did not reach back")
+		return errors.New("a snapshot was installed: the log did not reach back, or was too long for this store; lower --updates")
 	}
 	return t.copied("log", bytes)
 }

@@ -3,6 +3,7 @@
 //
 //	arakoon-lab trial bigstore   ten million keys: load, restart, memory, checkpoints, ranges, throughput
 //	arakoon-lab trial catchup    a node that was away catches up by log and by snapshot, under load
+//	arakoon-lab trial empty      a node that has lost its disk catches up with two million keys
 //	arakoon-lab trial handover   the gap between two writes when mastership moves
 //	arakoon-lab trial steady     ten minutes with checkpoints, rolls, compression and collapse going on
 //	arakoon-lab trial sites      a datacentre is lost; the other one proves what was acknowledged

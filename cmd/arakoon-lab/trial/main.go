@@ -22,6 +22,7 @@ type trial struct {
 var trials = []trial{
 	{"bigstore", "ten million keys: load, restart, memory, checkpoints, ranges, throughput", bigstore},
 	{"catchup", "a node that was away catches up by log and by snapshot, under load", catchup},
+	{"empty", "a node that has lost its disk catches up with two million keys", empty},
 	{"handover", "the gap between two writes when mastership moves", handover},
 	{"steady", "minutes at full load with checkpoints, rolls, compression and collapse", steady},
 	{"sites", "a datacentre is lost; the other one proves what was acknowledged", sites},
