@@ -180,6 +180,13 @@ func (m *immutableMemtable) cachedNetKeys(below lookup) (int, error) {
 
 // find returns the value of a key.
 func (b *base) find(key string) (v tree.Value, found bool, err error) {
+	return b.findWith((*tree.Root).Find, key)
+}
+
+// treeFind is tree.Root.Find or FindCached.
+type treeFind func(r *tree.Root, key string) (tree.Value, bool, error)
+
+func (b *base) findWith(find treeFind, key string) (v tree.Value, found bool, err error) {
 	if imm := b.immutable; imm != nil {
 		if e, ok := imm.entries.Get(key); ok {
 			return tree.ValueOf(imm.values.of(e)), !e.deleted(), nil
@@ -191,18 +198,22 @@ func (b *base) find(key string) (v tree.Value, found bool, err error) {
 	if b.root == nil {
 		return tree.Value{}, false, nil
 	}
-	return b.root.Find(key)
+	return find(b.root, key)
 }
 
 // findOver returns the value of a key in a memtable and what lies below it.
 func (m *memtable) findOver(b *base, key string) (stored tree.Value, found bool, err error) {
+	return m.findWith((*tree.Root).Find, b, key)
+}
+
+func (m *memtable) findWith(find treeFind, b *base, key string) (stored tree.Value, found bool, err error) {
 	if e, ok := m.entries.Get(key); ok {
 		return tree.ValueOf(m.values.of(e)), !e.deleted(), nil
 	}
 	if m.covers(key) {
 		return tree.Value{}, false, nil
 	}
-	return b.find(key)
+	return b.findWith(find, key)
 }
 
 // has reports whether a key is visible.

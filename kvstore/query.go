@@ -3,6 +3,7 @@ package kvstore
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
@@ -29,6 +30,28 @@ func (v *View) QueryWithin(q command.Query, reserve func(bytes int) bool) comman
 		return command.Refused(command.CodeUnknownFailure, "this node can't read its store: "+err.Error())
 	}
 	return a
+}
+
+// QueryInMemory is Query for a caller that must not wait, nor work for long. It answers Get and Exists if
+// they are allowed, read nothing from disk, and have a value of at most maxBytes. Otherwise ok is false.
+func (v *View) QueryInMemory(q command.Query, maxBytes int) (a command.Answer, ok bool) {
+	caller, q := command.QueryCaller(q)
+	if v.policy.CheckQuery(caller, q) != nil {
+		return a, false
+	}
+	switch q := q.(type) {
+	case command.Get:
+		stored, found, err := v.memtable.findWith((*tree.Root).FindCached, v.base, q.Key)
+		if a.Value, _ = stored.Read(); !found { // it can't fail: the value is in memory
+			a = command.Refused(command.CodeNotFound, command.NotFoundText)
+		}
+		return a, err == nil && len(a.Value) <= maxBytes
+	case command.Exists:
+		_, found, err := v.memtable.findWith((*tree.Root).FindCached, v.base, q.Key)
+		return command.Answer{Found: found}, err == nil
+	default:
+		return a, false
+	}
 }
 
 func (v *View) query(caller string, q command.Query, reserve func(int) bool) (command.Answer, error) {
@@ -179,8 +202,23 @@ func (v *View) multiGetOption(keys []string, reserve func(int) bool) (command.An
 
 func (v *View) keys(first, last command.Bound, limit int32, reserve func(int) bool) (command.Answer, error) {
 	var keys []string
-	err := v.countFailure(ascendKeys(v.memtable, v.base, first, last, int(limit), reserve, func(key string) { keys = append(keys, key) }))
+	err := v.countFailure(ascendKeys(v.memtable, v.base, first, last, int(limit), reserve, func(key string) { keys = appendItem(keys, key, limit) }))
 	return command.Answer{Keys: keys}, err
+}
+
+// A list that has shortList items gets room for its limit at once, up to longList: most lists are either
+// very short or full.
+const (
+	shortList = 16
+	longList  = 1024
+)
+
+// appendItem appends to the list of an answer that has at most limit items; < 0: any number.
+func appendItem[T any](list []T, item T, limit int32) []T {
+	if len(list) == shortList && limit > shortList {
+		list = slices.Grow(list, min(int(limit), longList)-shortList)
+	}
+	return append(list, item)
 }
 
 // walk is ascend or descend.
@@ -195,7 +233,7 @@ func (v *View) entries(w walk, from, to command.Bound, limit int32, reserve func
 		return more
 	}
 	err := w(v.memtable, v.base, from, to, int(limit), visitor{reserveMore, func(key string, stored tree.Value) bool {
-		entries = append(entries, command.Entry{Key: key, Value: large.bytes(len(entries), &stored)})
+		entries = appendItem(entries, command.Entry{Key: key, Value: large.bytes(len(entries), &stored)}, limit)
 		return true
 	}})
 	if err == nil && more {

@@ -2,6 +2,7 @@ package kvstore
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 
@@ -245,4 +246,31 @@ func TestFootprint_NamesEnough(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestQueryInMemory_NeverReadsTheDisk(t *testing.T) {
+	d := osDisk(t)
+	b := newMachine(t, onDisk(d, Options{}))
+	b.do(seq(set("a", "1"), set("b", "22"), set("c", ""), set("d", ""), set("e", ""), set("large", strings.Repeat("v", 9000))))
+	b.do(set("f", ""))
+	settle(b.store)
+	require.NoError(t, b.store.Close())
+	v := view(onDisk(d, Options{}))
+	defer v.Release()
+	inMemory := func(q command.Query, maxBytes int) bool {
+		a, ok := v.QueryInMemory(q, maxBytes)
+		if ok {
+			require.Equal(t, v.Query(q), a)
+		}
+		return ok
+	}
+	require.False(t, inMemory(command.Get{Key: "a"}, 1), "its page is not in the cache")
+	require.False(t, inMemory(command.Exists{Key: "a"}, 1))
+	require.Len(t, v.Query(command.Get{Key: "large"}).Value, 9000)
+	require.True(t, inMemory(command.Get{Key: "a"}, 1))
+	require.True(t, inMemory(command.Get{Key: "nope"}, 1))
+	require.True(t, inMemory(command.Exists{Key: "b"}, 1))
+	require.False(t, inMemory(command.Get{Key: "b"}, 1), "too long")
+	require.False(t, inMemory(command.Get{Key: "large"}, 1<<20), "large values are never cached")
+	require.False(t, inMemory(command.KeyCount{}, 1<<20))
 }

@@ -14,11 +14,12 @@
 //
 // The ports share package guard (limits, connection slots, warnings, the audit) and package meter
 // (histograms). Under TLS package tlsport stands in front of each, and tells it the caller's identity.
+// Package poller lets a few goroutines serve the small requests of all clients.
 // A fourth port, for etcd's clients, is optional: the program hands package etcd in through package front.
 //
 // # The way of a write
 //
-//	realnet/service   readLoop, queueUpdate, submitUpdates   from the socket to the mailbox
+//	realnet/service   handleUpdate, or queueUpdate           from the socket to the mailbox
 //	realnet           passInputs                             from the mailbox to the Replica
 //	core/replica      Submit, propose                        many updates become one value
 //	core              onPropose                              a record for the log, Accept for the peers
@@ -26,7 +27,7 @@
 //	core              onDurable, onAccepted, advanceCommit   a quorum has it: it is chosen
 //	kvstore           Apply                                  executed in memory; a checkpoint comes later
 //	core/replica      finishApply                            published to readers, then answered
-//	realnet/service   DeliverAnswers, writeLoop              back to the socket
+//	realnet/service   DeliverAnswers, or writeLoop           back to the socket
 //
 // # Goroutines
 //

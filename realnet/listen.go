@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"github.com/openvstorage/arakoon-go/realnet/machine"
+	"github.com/openvstorage/arakoon-go/realnet/poller"
 )
 
 // listeners are the open ports of a node.
@@ -42,6 +43,9 @@ func (s *Server) listen() (*listeners, error) {
 			}
 			*port.to = append(*port.to, l)
 		}
+	}
+	for i, l := range ls.client {
+		ls.client[i] = poller.Listen(l)
 	}
 	return ls, nil
 }

@@ -57,14 +57,20 @@ func (p *Pipeline[R]) Void(number uint64) bool { return p.limit != 0 && number >
 // Next removes the oldest request if its answer may leave. If last is true, the host closes
 // the connection after that answer.
 func (p *Pipeline[R]) Next() (r R, last, ok bool) {
+	if r, last, ok = p.Peek(); ok {
+		p.pending[0] = entry[R]{}
+		p.pending = p.pending[1:]
+		p.answered++
+	}
+	return r, last, ok
+}
+
+// Peek returns what Next would, and removes nothing.
+func (p *Pipeline[R]) Peek() (r R, last, ok bool) {
 	if len(p.pending) == 0 || !p.pending[0].settled || p.limit != 0 && p.answered == p.limit {
 		return r, false, false
 	}
-	r = p.pending[0].request
-	p.pending[0] = entry[R]{}
-	p.pending = p.pending[1:]
-	p.answered++
-	return r, p.answered == p.limit, true
+	return p.pending[0].request, p.answered+1 == p.limit, true
 }
 
 // UnderWay yields the requests that have begun and whose answers have not left.

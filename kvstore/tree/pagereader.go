@@ -14,10 +14,24 @@ type pageReader struct {
 	file  disk.File
 	cache *Cache // nil: every page is read from disk, by copyTo only
 	tree  uint64
+
+	cacheOnly   bool        // what would be read from disk is ErrNotCached
+	withoutDisk *pageReader // the same with cacheOnly; only that of a Tree has it
+}
+
+// ErrNotCached is the error of Root.FindCached where it would have to read from disk.
+var ErrNotCached = errors.New("tree: the page is not in the cache")
+
+func newCachingReader(file disk.File, cache *Cache) *pageReader {
+	tree := cache.newTree()
+	return &pageReader{file: file, cache: cache, tree: tree, withoutDisk: &pageReader{cache: cache, tree: tree, cacheOnly: true}}
 }
 
 // readAt fills buf with what lies in the file from a page on.
 func (f *pageReader) readAt(buf []byte, page uint32) error {
+	if f.cacheOnly {
+		return ErrNotCached
+	}
 	n, err := f.file.ReadAt(buf, int64(page)*PageSize)
 	if n == len(buf) {
 		return nil
@@ -33,6 +47,9 @@ func (f *pageReader) readAt(buf []byte, page uint32) error {
 func (f *pageReader) load(r ref, k kind, level int) (pin, error) {
 	if p, ok := f.cached(r, k, level); ok {
 		return p, nil
+	}
+	if f.cacheOnly {
+		return pin{nil, -1}, ErrNotCached
 	}
 	slot := f.cache.lock(f.tree, r)
 	if slot < 0 {

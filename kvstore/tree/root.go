@@ -190,6 +190,17 @@ func (r *Root) Find(key string) (v Value, found bool, err error) {
 	return v, found && err == nil, err
 }
 
+// FindCached is Find for a caller that must not wait for the disk: it returns ErrNotCached instead, also
+// for a large value.
+func (r *Root) FindCached(key string) (v Value, found bool, err error) {
+	cached := *r
+	cached.f = r.f.withoutDisk
+	if v, found, err = cached.Find(key); v.InFile() {
+		return Value{}, false, ErrNotCached
+	}
+	return v, found, err
+}
+
 // Has reports whether key has a value, without reading a large one.
 func (r *Root) Has(key string) (bool, error) {
 	if r.meta.height == 0 {

@@ -82,7 +82,7 @@ func open(d disk.Disk, file disk.File, o Options) (*Tree, error) {
 	o.VacuumPages = cmp.Or(o.VacuumPages, DefaultVacuumPages)
 	o.SlicePages = cmp.Or(o.SlicePages, slicePages)
 	t := &Tree{d: d, file: file, slots: m.slots, size: m.size, highest: m.highest, vacuumPages: uint64(o.VacuumPages), slicePages: o.SlicePages,
-		f: &pageReader{file: file, cache: o.Cache, tree: o.Cache.newTree()}}
+		f: newCachingReader(file, o.Cache)}
 	if t.freeList, err = t.f.readFreeList(t.newest()); err != nil {
 		return nil, err
 	}

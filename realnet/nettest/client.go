@@ -26,6 +26,11 @@ type RawClient struct {
 func Connect(t *testing.T, addr net.Addr) *RawClient {
 	nc, err := net.Dial("tcp", addr.String())
 	require.NoError(t, err)
+	return Begin(t, nc)
+}
+
+// Begin is Connect on a connection that is open.
+func Begin(t *testing.T, nc net.Conn) *RawClient {
 	t.Cleanup(func() { _ = nc.Close() })
 	require.NoError(t, nc.SetDeadline(time.Now().Add(Patience)))
 	p := &RawClient{Conn: nc, t: t, Reader: bufio.NewReader(nc)}

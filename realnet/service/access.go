@@ -106,6 +106,19 @@ func (s *session) audit(verb, object string, err error) {
 	s.service.cfg.Audit.Record(o)
 }
 
+// auditOf returns the words of the audit for an update, if it is one that the audit tells of.
+func auditOf(u command.Update) (verb, object string, audited bool) {
+	switch u := u.(type) {
+	case command.UserChange:
+		verb, object = wire.DescribeChange(u)
+		return verb, object, true
+	case command.EnableFeature:
+		return "feature enable", u.Name, true
+	default:
+		return "", "", false
+	}
+}
+
 // auditedUpdate serves a change of users, roles or features, and writes its line of the audit once it has an outcome.
 func (s *session) auditedUpdate(r *wire.Request, verb, object string) bool {
 	if !s.submitUpdates() || !s.waitIdle() {

@@ -122,8 +122,12 @@ func (c *Call) failure(err error) command.Result {
 	}
 }
 
-// DeliverAnswers gives each answer whose tag is a *Call to its session, and then wakes each of those
-// sessions once. It runs on the loop's goroutine and does not block.
+// maxDirectWrites is how many sessions DeliverAnswers writes to, at some microseconds each. Thousands would
+// delay the node's heartbeats.
+const maxDirectWrites = 512
+
+// DeliverAnswers gives each answer whose tag is a *Call to its session. Then it writes the answers of those
+// at rest, and wakes the writers of the others. It runs on the loop's goroutine and does not block.
 func DeliverAnswers(answers []replica.Answer) {
 	var touched *session
 	for i := range answers {
@@ -141,10 +145,12 @@ func DeliverAnswers(answers []replica.Answer) {
 			s.next, touched = touched, s
 		}
 	}
-	for s := touched; s != nil; {
+	for s, n := touched, 0; s != nil; n++ {
 		next := s.next
 		s.touched, s.next = false, nil
-		s.wakeWriter()
+		if n >= maxDirectWrites || !s.answerAtRest() {
+			s.wakeWriter()
+		}
 		s = next
 	}
 }
@@ -176,8 +182,14 @@ func (s *session) settleLocked(c *Call, a replica.Answer) {
 	}
 }
 
-// wakeWriter makes the writer look for answers.
+// wakeWriter makes the writer look for answers, and starts it if there is none yet.
 func (s *session) wakeWriter() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.hasWriter && !s.dead && s.queued > 0 {
+		s.hasWriter = true
+		s.service.wg.Go(s.writeLoop) // Close still waits for the reader
+	}
 	select {
 	case s.wake <- struct{}{}:
 	default: // it has not even begun to look since the last time

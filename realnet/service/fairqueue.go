@@ -56,16 +56,32 @@ func (q *fairQueue) enter(s *session, cost int) error {
 	return nil
 }
 
+// tryEnter is enter if that needn't wait, and else does nothing and returns false.
+func (q *fairQueue) tryEnter(s *session, cost int) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.tryEnterLocked(s, cost)
+}
+
+// tryEnterLocked is tryEnter for a caller that holds mu.
+func (q *fairQueue) tryEnterLocked(s *session, cost int) bool {
+	if len(q.waiting) > 0 || q.inFlight >= maxCostInFlight {
+		return false
+	}
+	s.virtualFinish = max(q.virtualTime, s.virtualFinish) + cost
+	q.admitLocked(&waiter{cost: cost})
+	return true
+}
+
 // join lets a connection in, or returns the turn that it waits for.
 func (q *fairQueue) join(s *session, cost int) *waiter {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	s.virtualFinish = max(q.virtualTime, s.virtualFinish) + cost
-	t := &waiter{cost: cost, virtualFinish: s.virtualFinish}
-	if len(q.waiting) == 0 && q.inFlight < maxCostInFlight {
-		q.admitLocked(t)
+	if q.tryEnterLocked(s, cost) {
 		return nil
 	}
+	s.virtualFinish = max(q.virtualTime, s.virtualFinish) + cost
+	t := &waiter{cost: cost, virtualFinish: s.virtualFinish}
 	t.ready = make(chan struct{})
 	k, _ := slices.BinarySearchFunc(q.waiting, t.virtualFinish+1, func(t *waiter, ends int) int { return cmp.Compare(t.virtualFinish, ends) })
 	q.waiting = slices.Insert(q.waiting, k, t)

@@ -32,7 +32,7 @@ func (s *session) readLoop() {
 		s.service.forget(s)
 	}()
 	if s.prologue() {
-		for s.consume() && s.fill() {
+		for s.consume() && (s.rest() || s.fill()) {
 		}
 	}
 	s.mu.Lock()
@@ -139,13 +139,17 @@ func (s *session) fill() bool {
 func (s *session) setReceiving(on bool) (ended bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.receiving = on
-	if on && s.queued == 0 {
+	s.setReceivingLocked(on)
+	return s.ending || s.dead
+}
+
+// setReceivingLocked is setReceiving for a caller that holds mu.
+func (s *session) setReceivingLocked(on bool) {
+	if s.receiving = on; on && s.queued == 0 {
 		s.slot.KeepIdle()
 	} else {
 		s.slot.SetBusy()
 	}
-	return s.ending || s.dead
 }
 
 // setReadTimeout bounds the wait for the client; 0: no bound.

@@ -3,6 +3,7 @@ package service
 import (
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -63,9 +64,13 @@ func (s *session) serveReads() bool {
 		r.Query = nil // it may be large, and the client may take its answer slowly
 		s.counters.query(r.Op, &a, time.Since(from)/time.Duration(len(s.reads)))
 		alive := false
-		if a.Code != command.CodeOK {
+		switch {
+		case a.Code != command.CodeOK:
 			alive = s.fail(a.Code, a.Message)
-		} else {
+		case q.used > keepBuffer/2:
+			views.release()
+			alive = s.sendAnswer(r.Op, a)
+		default:
 			alive = s.appendAnswer(r.Op, a, views.release)
 		}
 		q.release()
@@ -105,18 +110,27 @@ func (v *Service) needsLease(r wire.Request) bool {
 
 // evaluate evaluates one read.
 func (v *Service) evaluate(r *wire.Request, views *readViews, q *quota) command.Answer {
+	view, refusal := v.viewFor(r, views)
+	if view == nil {
+		return command.Refused(refusal.Code, refusal.Message)
+	}
+	return q.query(view, r.Query)
+}
+
+// viewFor returns the one of the views that a read is served from, or else why it is refused.
+func (v *Service) viewFor(r *wire.Request, views *readViews) (*kvstore.View, *command.Error) {
 	needsLease := v.needsLease(*r)
 	switch {
 	case views.refusal != nil && (needsLease || views.local == nil):
-		return command.Refused(views.refusal.Code, views.refusal.Message)
+		return nil, views.refusal
 	case needsLease:
-		return q.query(views.consistent, r.Query)
+		return views.consistent, nil
 	case !v.cfg.ReadOnly && r.Consistency.Strictness == wire.AtLeast && r.Consistency.Stamp > int64(views.applied):
-		return command.Refused(command.CodeInconsistentRead, wire.MsgNotFresh)
+		return nil, &command.Error{Code: command.CodeInconsistentRead, Message: wire.MsgNotFresh}
 	case views.local.Policy().Open() && v.backend.PolicyPending(): // these keys may be protected by now
-		return command.Refused(command.CodeInconsistentRead, MsgReplaying)
+		return nil, &command.Error{Code: command.CodeInconsistentRead, Message: MsgReplaying}
 	default:
-		return q.query(views.local, r.Query)
+		return views.local, nil
 	}
 }
 
@@ -195,4 +209,23 @@ func (s *session) appendAnswer(op wire.Op, a command.Answer, writing func()) boo
 	}
 	writing()
 	return s.flushReplies()
+}
+
+// answerBuffers has the buffers for large answers. None is ever outgrown: wire.StreamAnswer adds at most
+// keepBuffer bytes between two flushes.
+var answerBuffers = sync.Pool{New: func() any { return new([2*keepBuffer + minBuffer]byte) }}
+
+// sendAnswer writes s.replies and a large answer behind them, through a buffer that is used again.
+func (s *session) sendAnswer(op wire.Op, a command.Answer) bool {
+	buf := answerBuffers.Get().(*[2*keepBuffer + minBuffer]byte)
+	defer answerBuffers.Put(buf)
+	b := append(buf[:0], s.replies...)
+	s.replies = s.replies[:0]
+	b = wire.StreamAnswer(b, op, a, func(b []byte) []byte {
+		if !s.sendReplies(b) {
+			return nil
+		}
+		return b[:0]
+	})
+	return b != nil && s.sendReplies(b)
 }

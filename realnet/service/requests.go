@@ -45,13 +45,18 @@ func (s *session) newCall(r *wire.Request) (c *Call, alive bool) {
 		}
 		return nil, s.failWith(err)
 	}
+	return s.callOf(r), true
+}
+
+// callOf makes the call for an update that is not refused.
+func (s *session) callOf(r *wire.Request) *Call {
 	signed := s.signUpdate(r.Update)
-	c = &Call{Update: command.Encode(signed), needsVersion: command.NeedsVersion(signed), functions: command.Calls(signed), session: s, op: r.Op,
+	c := &Call{Update: command.Encode(signed), needsVersion: command.NeedsVersion(signed), functions: command.Calls(signed), session: s, op: r.Op,
 		valueBytes: valueBytes(r.Update), receivedAt: time.Now(), mayClose: command.MayClose(r.Update)}
 	c.cost = len(c.Update) + stepCost*(1+command.Steps(r.Update))
 	r.Update = nil // free the much larger decoded form before the call waits
 	c.admitErr = s.service.backend.Admit(c.Update)
-	return c, true
+	return c
 }
 
 // refusal says why this node doesn't take an update; nil if it does. The checks have Arakoon's order: the
@@ -77,13 +82,8 @@ func (v *Service) refusal(u command.Update) error {
 
 // queueUpdate adds an update to the batch, or refuses it.
 func (s *session) queueUpdate(r *wire.Request) bool {
-	switch u := r.Update.(type) {
-	case command.UserChange:
-		verb, object := wire.DescribeChange(u)
+	if verb, object, audited := auditOf(r.Update); audited {
 		return s.auditedUpdate(r, verb, object)
-	case command.EnableFeature:
-		return s.auditedUpdate(r, "feature enable", u.Name)
-	default:
 	}
 	c, alive := s.newCall(r)
 	if c == nil {
@@ -118,19 +118,13 @@ func (s *session) submitUpdates() bool {
 	if len(s.batch) == 0 {
 		return true
 	}
-	if !s.writerStarted {
-		s.writerStarted = true
-		s.service.wg.Go(s.writeLoop)
-	}
 	if !s.wait(func() bool { return s.pipeline.MayBegin(false) }) {
 		return false
 	}
 	s.mu.Lock()
 	for _, c := range s.batch {
-		c.position = s.pipeline.Begin(c, c.mayClose)
+		s.beginLocked(c)
 	}
-	s.queued += len(s.batch)
-	s.queuedBytes += s.batchBytes
 	s.mu.Unlock()
 	batch := s.batch
 	s.batch, s.batchBytes = nil, 0
@@ -143,6 +137,13 @@ func (s *session) submitUpdates() bool {
 		return s.waitIdle() // the refusal ends the connection: nothing behind it may be submitted
 	}
 	return true
+}
+
+// beginLocked gives an update its position among the session's. The caller holds mu.
+func (s *session) beginLocked(c *Call) {
+	c.position = s.pipeline.Begin(c, c.mayClose)
+	s.queued++
+	s.queuedBytes += len(c.Update)
 }
 
 // reject answers calls that could not be queued.

@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/poller"
 )
 
 // Config is what a Service needs to know of its node.
@@ -38,7 +39,7 @@ type Config struct {
 
 // Service speaks the Arakoon client protocol (realnet/wire): a session per
 // connection, each with a goroutine that reads and, once it has an update, one
-// that writes the answers to updates.
+// that writes the answers to updates. Between requests a session rests in an eventLoop.
 //
 // What Arakoon promises about one connection is kept with pipelining as well, by the
 // rules of connorder.Pipeline: requests are answered in order, a read sees exactly the
@@ -59,6 +60,10 @@ type Service struct {
 	slots         *guard.Admission // of all clients
 	operatorSlots *guard.Admission // for connections that found slots full; they may not read or write data
 	watcherSlots  *guard.Admission
+
+	loops     []*eventLoop // started with the first connection that can rest
+	loopsOnce sync.Once
+	tokens    uint32 // given to sessions; guarded by mu
 
 	hub             *hub
 	stalledWatchers atomic.Uint64
@@ -90,7 +95,8 @@ const (
 // are for operators: all that reads or writes data is refused there.
 const operatorSlots = 32
 
-// New returns a Service for the given listeners. It accepts no connection before Start.
+// New returns a Service for the given listeners. It accepts no connection before Start. Only connections
+// of poller.Listen are served by event loops.
 func New(cfg Config, backend Backend, listeners []net.Listener) *Service {
 	return &Service{cfg: cfg, backend: backend, listeners: listeners, hub: newHub(backend)}
 }
@@ -134,6 +140,9 @@ func (v *Service) Close() {
 		s.kill()
 	}
 	v.mu.Unlock()
+	for _, l := range v.loops {
+		l.poller.Close()
+	}
 	v.wg.Wait()
 }
 
@@ -167,7 +176,19 @@ func (v *Service) startSession(nc net.Conn) {
 		return
 	}
 	v.sessions[s] = struct{}{}
+	v.assignLoop(s)
 	v.wg.Go(s.readLoop)
+}
+
+// assignLoop gives a session the event loop in which it rests, if it can. The caller holds mu.
+func (v *Service) assignLoop(s *session) {
+	if s.socket = poller.SocketOf(s.nc); s.socket == nil || s.forOperators {
+		return
+	}
+	if v.loopsOnce.Do(v.startEventLoops); len(v.loops) > 0 {
+		v.tokens++
+		s.loop, s.token = v.loops[v.tokens%uint32(len(v.loops))], v.tokens
+	}
 }
 
 func (v *Service) forget(s *session) {

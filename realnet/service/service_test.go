@@ -20,6 +20,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/poller"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -137,7 +138,7 @@ func (d *fakeBackend) answer(calls []*Call, err error) {
 // serve runs a service on the fakeBackend.
 func (d *fakeBackend) serve(edit func(v *Service)) net.Addr {
 	l := nettest.Listen(d.t, "127.0.0.1:0")
-	v := New(testConfig, d, []net.Listener{l})
+	v := New(testConfig, d, []net.Listener{poller.Listen(l)})
 	v.cfg.Limits.SetDefaults()
 	if edit != nil {
 		edit(v)
@@ -340,7 +341,7 @@ func TestService_NothingOvertakesAFullMailbox(t *testing.T) {
 	calls := d.waitHeld(1)
 	d.refuseWith(replica.ErrBusy)
 	p.Send(nettest.Set("b", ""))
-	nettest.Eventually(t, "the reader waits for the end", func() bool { return calls[0].session.waits() })
+	nettest.Eventually(t, "the refusal", calls[0].session.willEnd)
 	d.refuseWith(nil)
 	p.Send(nettest.Set("c", ""))
 	d.answer(calls, nil)
@@ -348,6 +349,13 @@ func TestService_NothingOvertakesAFullMailbox(t *testing.T) {
 	require.Equal(t, hex.EncodeToString(wire.AppendError(nil, command.CodeMaxConnections, MsgBusy)), p.ReadToEnd())
 	nettest.Eventually(t, "the end of the session", func() bool { v.mu.Lock(); defer v.mu.Unlock(); return len(v.sessions) == 0 })
 	d.waitHeld(1)
+}
+
+// willEnd reports whether an answer is known that ends the connection.
+func (s *session) willEnd() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.pipeline.MayBegin(false)
 }
 
 // waits reports whether the reader waits for answers.

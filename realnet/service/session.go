@@ -31,6 +31,7 @@ type session struct {
 	// forOperators is set if the port was full and the session has one of the operatorSlots.
 	forOperators bool
 
+	restingPlace
 	readerState
 
 	// Owned by the loop's goroutine.
@@ -46,26 +47,31 @@ type session struct {
 	pipeline    connorder.Pipeline[*Call] // updates submitted and not yet answered; reads wait for all of them
 	queued      int                       // updates in the pipeline or being written
 	queuedBytes int
-	writing     bool // the writer has popped answers and not yet written them
-	ending      bool // the last answer has been written
-	dead        bool // the socket is closed
+	writing     bool   // the writer has popped answers and not yet written them
+	ending      bool   // the last answer has been written
+	dead        bool   // the socket is closed
+	resting     bool   // see rest.go; never while writing, ending or dead
+	hasWriter   bool   // the writer has been started
+	answers     []byte // buffer of answerAtRest
 }
 
-// readerState is the part of a session that only its reader goroutine uses.
+// readerState is the part of a session that only its reader goroutine uses, or its event loop while the
+// reader sleeps.
 type readerState struct {
-	buf           []byte // received
-	consumed      int    // buf[:consumed] has been handled
-	reserved      int    // bytes reserved in Service.requestBudget
-	scanner       wire.Scanner
-	batch         []*Call // updates to be submitted together
-	batchBytes    int
-	largeCost     int            // estimated cost of the large update that the fair queue has admitted; 0: none
-	largeRead     bool           // has one of the slots for large reads
-	steps         int            // see yield
-	reads         []wire.Request // reads to be served together
-	replies       []byte         // encoded answers that the reader writes itself: all but those of submitted updates
-	failure       error          // what fail was last called with, for the audit
-	writerStarted bool           // the writer has been started
+	buf          []byte // received
+	consumed     int    // buf[:consumed] has been handled
+	reserved     int    // bytes reserved in Service.requestBudget
+	scanner      wire.Scanner
+	batch        []*Call // updates to be submitted together
+	batchBytes   int
+	largeCost    int            // estimated cost of the large update that the fair queue has admitted; 0: none
+	largeRead    bool           // has one of the slots for large reads
+	steps        int            // see yield
+	reads        []wire.Request // reads to be served together
+	replies      []byte         // encoded answers that the reader writes itself: all but those of submitted updates
+	failure      error          // what fail was last called with, for the audit
+	staysAwake   int            // reads of the socket before it may rest again
+	servedAtRest int            // rounds of the event loop, in this rest
 }
 
 func newSession(v *Service, nc net.Conn) *session {
@@ -89,6 +95,7 @@ func (s *session) killLocked() {
 	if s.dead {
 		return
 	}
+	s.wakeUpLocked()
 	s.dead = true
 	close(s.closed)
 	_ = s.nc.Close() // nobody is left to tell
@@ -158,14 +165,18 @@ func (s *session) flushReplies() bool {
 	if len(s.replies) == 0 {
 		return true
 	}
-	s.leaveLarge()
-	s.leaveLargeRead()
-	err := s.send(s.replies)
-	s.replies = s.replies[:0]
-	if cap(s.replies) > keepBuffer {
+	alive := s.sendReplies(s.replies)
+	if s.replies = s.replies[:0]; cap(s.replies) > keepBuffer {
 		s.replies = make([]byte, 0, minBuffer)
 	}
-	if err != nil {
+	return alive
+}
+
+// sendReplies is the reader's write.
+func (s *session) sendReplies(b []byte) bool {
+	s.leaveLarge()
+	s.leaveLargeRead()
+	if s.send(b) != nil {
 		s.kill()
 		return false
 	}

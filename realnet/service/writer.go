@@ -56,8 +56,8 @@ func (s *session) writeLoop() {
 func (s *session) popAnswered(batch []*Call) (_ []*Call, closes bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.dead {
-		return batch, false // dropAnswers has them
+	if s.answerAtRestLocked() || s.dead { // dropAnswers has those of a dead one
+		return batch, false
 	}
 	for c, last, ok := s.pipeline.Next(); ok; c, last, ok = s.pipeline.Next() {
 		batch, closes = append(batch, c), last
