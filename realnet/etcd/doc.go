@@ -16,6 +16,7 @@
 //	store, node, reads       roles and updates; the way through the loop; linearizable reads at any node
 //	master, link, relay      finding the master; both ends of the stream between two nodes
 //	watch, watchstream, hub  one watcher; all of one stream; waking those that an event concerns
+//	trial                    whether a stream that waits for memory needs any
 //	lease, cluster           leases; status, members and maintenance
 //	conn, budget             connection slots and memory
 //	stats                    figures for the admin port

@@ -194,21 +194,6 @@ func (ws *watchStream) readInTurn() ([]*pb.WatchResponse, error) {
 	return responses, err
 }
 
-var errMustWait = errors.New("the round must wait for memory")
-
-// isSmall tries a round on copies of the watchers.
-func isSmall(marked []*watcher, space revised.Reader) bool {
-	left := sparedBytes
-	for _, w := range marked {
-		trial := w.Watcher
-		batch, err := trial.Next(space, w.quiet, left)
-		if left -= proto.Size(&pb.WatchResponse{Events: each(batch.Events, eventOf)}); err != nil || left <= 0 || batch.More {
-			return false
-		}
-	}
-	return true
-}
-
 // read returns the responses of one round. Those watchers that have more are marked again, behind those
 // that got no turn.
 func (ws *watchStream) read(marked []*watcher, onlySmall bool) (responses []*pb.WatchResponse, err error) {
