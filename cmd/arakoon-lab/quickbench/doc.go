@@ -15,7 +15,7 @@
 // and instances in flight, sampled.
 //
 // With --against BINARY a second cluster runs that one, and both are measured in
-// turn, --rounds times each; the table has the medians, and their ratio.
+// turn, --rounds times each; the table has the medians, also of the ratios within the rounds.
 //
 // With --tls the same is done with a cluster that speaks mutual TLS and one in clear text. "in TLS" is the
 // share of the three nodes' CPU profile, from one more run, that lies in crypto/tls without the socket

@@ -16,7 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-const warmUp = time.Second
+const warmUp = 200 * time.Millisecond
 
 // keys are all there before anything is measured.
 var keys = load.Keys{Count: 10_000, Value: 100}

@@ -1,6 +1,7 @@
 package quickbench
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -50,17 +51,21 @@ func (o *options) parse(args []string) error {
 	f := flag.NewFlagSet("quickbench", flag.ContinueOnError)
 	o.Flags(f)
 	clients := f.String("clients", "1,64,256", "`numbers` of clients")
-	f.DurationVar(&o.duration, "duration", 5*time.Second, "of each measurement")
+	f.DurationVar(&o.duration, "duration", 0, "of each measurement (default 5s; 1s with --against or --tls)")
 	f.StringVar(&o.profile, "profile", "", "`folder` for CPU profiles at the most clients; empty: none")
 	f.StringVar(&o.against, "against", "", "another `binary`, measured in turn with the first")
 	f.BoolVar(&o.tls, "tls", false, "a cluster with mutual TLS, measured in turn with one in clear text")
-	f.IntVar(&o.rounds, "rounds", 5, "of both clusters, with --against or --tls")
+	f.IntVar(&o.rounds, "rounds", 15, "of both clusters, with --against or --tls")
 	if err := lab.Parse(f, args); err != nil {
 		return err
 	}
 	if o.tls && (o.against != "" || o.profile != "") {
 		return fmt.Errorf("--tls goes with neither --against nor --profile: %w", lab.ErrUsage)
 	}
+	if o.against != "" || o.tls {
+		o.duration = cmp.Or(o.duration, time.Second)
+	}
+	o.duration = cmp.Or(o.duration, 5*time.Second)
 	if o.rounds < 1 {
 		return fmt.Errorf("--rounds %d: at least one is needed", o.rounds)
 	}

@@ -45,8 +45,8 @@ func tlsRow(ctx context.Context, sides [2]*bench, k *kind, clients int) (string,
 		return "", err
 	}
 	fmt.Printf("%-8s %7d %10.0f %10.0f %6.2f %8.1f %8.1f %7.1f%% %6.1f%%\n",
-		k.name, clients, d.rate, d.other, d.ratio(), d.cpu, d.before, 100*(d.cpu-d.before)/d.cpu, 100*share)
-	return fmt.Sprintf(" %s_%d=%.2f tls_share=%.3f", k.name, clients, d.ratio(), share), nil
+		k.name, clients, d.rate, d.other, d.ratio, d.cpu, d.before, 100*(d.cpu-d.before)/d.cpu, 100*share)
+	return fmt.Sprintf(" %s_%d=%.2f tls_share=%.3f", k.name, clients, d.ratio, share), nil
 }
 
 // accounted finds in the output of pprof how many percent of all samples have passed its filters.

@@ -20,9 +20,8 @@ type duel struct {
 	clients     int
 	rate, other float64 // requests per second
 	cpu, before float64 // microseconds of processor time per request
+	ratio       float64 // of the two rates within a round: the machine's speed moves less there than between rounds
 }
-
-func (d duel) ratio() float64 { return d.rate / d.other }
 
 // versus measures two binaries in turn, row by row and round by round: what a busy
 // machine takes from one, it takes from the other.
@@ -47,7 +46,7 @@ func versus(ctx context.Context, o *options) error {
 			if err != nil {
 				return err
 			}
-			fmt.Printf("%-8s %7d %10.0f %10.0f %6.2f %8.1f %8.1f\n", k.name, clients, d.rate, d.other, d.ratio(), d.cpu, d.before)
+			fmt.Printf("%-8s %7d %10.0f %10.0f %6.2f %8.1f %8.1f\n", k.name, clients, d.rate, d.other, d.ratio, d.cpu, d.before)
 			all = append(all, d)
 		}
 	}
@@ -66,7 +65,11 @@ func fight(ctx context.Context, sides [2]*bench, k *kind, clients, rounds int) (
 		}
 		rates[side], cpus[side] = append(rates[side], r.Rate()), append(cpus[side], r.cpu)
 	}
-	return duel{load: k.name, clients: clients, rate: median(rates[0]), other: median(rates[1]),
+	ratios := make([]float64, rounds)
+	for i := range ratios {
+		ratios[i] = rates[0][i] / rates[1][i]
+	}
+	return duel{load: k.name, clients: clients, ratio: median(ratios), rate: median(rates[0]), other: median(rates[1]),
 		cpu: median(cpus[0]), before: median(cpus[1])}, nil
 }
 
@@ -81,8 +84,8 @@ func lastDuel(all []duel) {
 	var b strings.Builder
 	aims := "met"
 	for _, d := range all {
-		fmt.Fprintf(&b, " %s_%d=%.2f", d.load, d.clients, d.ratio())
-		if d.ratio() < worst {
+		fmt.Fprintf(&b, " %s_%d=%.2f", d.load, d.clients, d.ratio)
+		if d.ratio < worst {
 			aims = "missed"
 		}
 	}
