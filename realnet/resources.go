@@ -2,6 +2,7 @@ package realnet
 
 import (
 	"fmt"
+	"os"
 	"runtime/debug"
 
 	"github.com/openvstorage/arakoon-go/realnet/machine"
@@ -32,10 +33,22 @@ func FitProcess(c *Config) error {
 		limit, from = set, "GOMEMLIMIT"
 	}
 	uses, err := c.fitMemory(limit, from)
-	if err == nil {
-		debug.SetMemoryLimit(uses)
+	if err != nil {
+		return err
 	}
-	return err
+	debug.SetMemoryLimit(uses)
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(gcPercent(c.StoreCache))
+	}
+	return nil
+}
+
+// gcPercent returns by how much the heap may grow between two collections. The cache counts as live heap
+// even while it is empty. With Go's 100 a node without data would fill as much memory again with garbage,
+// and pay for a page fault at each step.
+func gcPercent(cacheBytes int64) int {
+	const garbageBytes, least = 128 << 20, 5
+	return int(min(max(100*garbageBytes/max(cacheBytes, 1), least), 100))
 }
 
 // fitMemory shrinks the cache and the limits to fit limit bytes, and returns how many the node will

@@ -156,7 +156,7 @@ func (c *Cluster) fill(ctx context.Context) error {
 // warm lets the master allocate until its garbage collector has run. Until then each allocation touches new
 // pages, and a range costs three times as much: the rounds would measure which cluster gets past that first.
 func (c *Cluster) warm(ctx context.Context) error {
-	const ranges = 5000 // each allocates more than 120 KB, and a node collects after 512 MiB
+	const ranges = 5000 // each allocates more than 120 KB, and earlier builds collect after 512 MiB
 	store, err := c.Connect(ctx)
 	if err != nil {
 		return err

@@ -35,8 +35,8 @@ func Cost(ctx context.Context, args []string) error {
 	t.Flags(f)
 	f.UintVar(&t.idle, "idle", 10_000, "watchers whose prefixes never change")
 	f.UintVar(&t.writers, "writers", 64, "clients that write as fast as they can")
-	f.UintVar(&t.rounds, "rounds", 5, "of measuring with and without watchers; the median counts")
-	f.DurationVar(&t.window, "window", 5*time.Second, "how long the writers are measured each time")
+	f.UintVar(&t.rounds, "rounds", 11, "of measuring with and without watchers; the median counts")
+	f.DurationVar(&t.window, "window", 2*time.Second, "how long the writers are measured each time")
 	if err := lab.Parse(f, args); err != nil {
 		return err
 	}
@@ -123,23 +123,37 @@ func (t *costTrial) deafWatcher(ctx context.Context) (stop func(), err error) {
 	return conn.Close, conn.Send(wire.AppendWatch(nil, "", ""))
 }
 
-// measureUpdates takes turns, so that what else the machine does strikes all cases alike.
+// measureUpdates has the one watcher first: the end of thousands keeps a node busy for a while.
 func (t *costTrial) measureUpdates(ctx context.Context) error {
-	none := func(context.Context) (func(), error) { return func() {}, nil }
-	cases := []func(context.Context) (stop func(), err error){none, t.deafWatcher, t.idleWatchers}
-	rates := make([][]float64, len(cases))
-	for i := range int(t.rounds) * len(cases) {
-		k := (i + i/len(cases)) % len(cases)
-		rate, err := t.updatesBeside(ctx, cases[k])
-		if err != nil {
-			return err
-		}
-		rates[k] = append(rates[k], rate)
+	rate, deaf, err := t.ratioBeside(ctx, t.deafWatcher)
+	if err != nil {
+		return err
 	}
-	median := func(k int) float64 { return slices.Sorted(slices.Values(rates[k]))[t.rounds/2] }
-	fmt.Printf("writers=%d updates_per_s=%.0f beside_one_that_never_reads=%.0f (%.2f) beside_idle_watchers=%.0f (%.2f)\n",
-		t.writers, median(0), median(1), median(1)/median(0), median(2), median(2)/median(0))
-	return nil
+	_, idle, err := t.ratioBeside(ctx, t.idleWatchers)
+	if err == nil {
+		fmt.Printf("writers=%d updates_per_s=%.0f beside_one_that_never_reads=%.2f beside_idle_watchers=%.2f\n", t.writers, rate, deaf, idle)
+	}
+	return err
+}
+
+// ratioBeside measures without watchers and with them in turn, so that what else the machine does strikes
+// both alike. It returns the medians of the rate without, and of the ratio within a round.
+func (t *costTrial) ratioBeside(ctx context.Context, watchers func(context.Context) (func(), error)) (rate, ratio float64, err error) {
+	none := func(context.Context) (func(), error) { return func() {}, nil }
+	cases := [2]func(context.Context) (func(), error){none, watchers}
+	var rates, ratios []float64
+	for round := range t.rounds {
+		var got [2]float64
+		for _, k := range []uint{round % 2, 1 - round%2} {
+			if got[k], err = t.updatesBeside(ctx, cases[k]); err != nil {
+				return 0, 0, err
+			}
+		}
+		rates, ratios = append(rates, got[0]), append(ratios, got[1]/got[0])
+	}
+	slices.Sort(rates)
+	slices.Sort(ratios)
+	return rates[t.rounds/2], ratios[t.rounds/2], nil
 }
 
 func (t *costTrial) updatesBeside(ctx context.Context, start func(context.Context) (func(), error)) (perSecond float64, err error) {
@@ -152,6 +166,6 @@ func (t *costTrial) updatesBeside(ctx context.Context, start func(context.Contex
 	router.Dialer = t.nodes.Dialer()
 	writers := load.Closed{Router: router, Cluster: t.nodes.Config().ClusterID, Clients: int(t.writers),
 		Source: load.Keys{Count: 100_000, Value: 100}.Updates(), Recorder: load.NewRecorder()}
-	w, err := writers.Measure(ctx, time.Second, t.window, nil)
+	w, err := writers.Measure(ctx, time.Second/2, t.window, nil)
 	return w.Rate(), errors.Join(err, w.Why)
 }
