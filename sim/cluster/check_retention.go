@@ -94,7 +94,11 @@ func (n *Node) Removes(segment uint64, given int64) *oracle.Violation {
 	if n.NoRoom > 0 && given < n.NoRoom+tidiedAfter {
 		return nil // peers keep no log for which updates are refused
 	}
-	hold := n.feedHold() * choice.Million / n.W.slowest()
+	hold := n.feedHold()
+	if slices.ContainsFunc(n.Waiting, func(r *Request) bool { return r.collapses }) {
+		hold = min(hold, int64(n.Period()/2)) // an operator doesn't wait for a peer that has stopped asking
+	}
+	hold = hold * choice.Million / n.W.slowest()
 	for seat := range n.Fed {
 		f := &n.Fed[seat]
 		if f.gave > 0 && f.gave < given && n.W.Now-f.heard < hold && n.Ledger.HasAt(segment, f.Asked) && !n.Ledger.HasAbove(segment, f.Asked) {

@@ -40,15 +40,16 @@ type Client struct {
 
 // Request is one message of a client to a node, and what became of it.
 type Request struct {
-	Client  *Client // nil: of the liveness phase or a scenario
-	try     uint32
-	Op      workload.Operation
-	Order   Order // of an operator, instead of op
-	stops   bool  // the order ends the process
-	Encoded []byte
-	Node    uint8
-	Sent    int64 // true time, ns
-	Taken   int64 // when a process took it in
+	Client    *Client // nil: of the liveness phase or a scenario
+	try       uint32
+	Op        workload.Operation
+	Order     Order // of an operator, instead of op
+	stops     bool  // the order ends the process
+	collapses bool  // the order shortens the log
+	Encoded   []byte
+	Node      uint8
+	Sent      int64 // true time, ns
+	Taken     int64 // when a process took it in
 
 	ended     bool // nobody waits for it any more
 	Outcome   outcome

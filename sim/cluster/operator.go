@@ -83,7 +83,7 @@ func (m *Nemesis) operate(slot uint32) {
 	case orderRestore:
 		w.Give(master, Waive(w.Opts.Datacentre(drawn.Seat), false), nil)
 	case orderCollapse:
-		w.Give(drawn, Collapse(1+int(slot)%3), nil)
+		w.Give(drawn, Collapse(1+int(slot)%3), nil).collapses = true
 	case orderCheckpoint:
 		w.Give(drawn, CheckpointNow, nil)
 	default:
