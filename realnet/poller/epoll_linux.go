@@ -22,8 +22,9 @@ func openEpoll() (*os.File, error) {
 	return os.NewFile(uintptr(fd), "epoll"), nil
 }
 
+// addTo asks for urgent data too: a read stops short at it, as if the socket were drained.
 func addTo(epoll, fd uintptr, token uint32) error {
-	return unix.EpollCtl(int(epoll), unix.EPOLL_CTL_ADD, int(fd), &unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLRDHUP, Fd: int32(token)})
+	return unix.EpollCtl(int(epoll), unix.EPOLL_CTL_ADD, int(fd), &unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLPRI | unix.EPOLLRDHUP, Fd: int32(token)})
 }
 
 func removeFrom(epoll, fd uintptr) error {
@@ -44,7 +45,7 @@ func (l *readyList) fetch(epoll uintptr) []Event {
 		panic("poller: epoll_pwait: " + errno.Error()) // all its other errors are wrong arguments
 	}
 	for i, e := range l.kernel[:n] {
-		l.events[i] = Event{Token: uint32(e.Fd), Ended: e.Events != unix.EPOLLIN}
+		l.events[i] = Event{Token: uint32(e.Fd), Unusual: e.Events != unix.EPOLLIN}
 	}
 	return l.events[:n]
 }

@@ -15,8 +15,8 @@ type Poller struct {
 
 // Event says that a socket has input.
 type Event struct {
-	Token uint32 // as given to Register
-	Ended bool   // the other side has closed, or the connection has failed; input may be left
+	Token   uint32 // as given to Register
+	Unusual bool   // the other side has closed or sent urgent data, or the connection has failed: unregister it
 }
 
 // maxEvents bounds one round.

@@ -66,7 +66,8 @@ var errUnsent = errors.New("poller: the other side takes nothing of what is writ
 func (s *Socket) NetConn() net.Conn { return s.TCPConn }
 
 // Allow lets the next reads of a polled socket take so many bytes from the kernel. It bounds the work
-// of TLS, which reads on by itself while records have no data.
+// of TLS, which reads on by itself while records have no data. A Write ends the allowance: within a Read,
+// TLS writes only to answer a key update, which is costly.
 func (s *Socket) Allow(bytes int) { s.allowance, s.drained = bytes, bytes == 0 }
 
 // Drained reports whether the reads since Allow have taken all that the kernel had. Otherwise the Poller
@@ -103,6 +104,7 @@ func (s *Socket) Write(b []byte) (int, error) {
 }
 
 func (s *Socket) writePolled(b []byte) error {
+	s.allowance, s.drained = 0, false
 	if len(s.unsent) == 0 && len(b) > 0 {
 		n, err := s.transfer.do(s.raw, writeNow, b)
 		if err != nil && !errors.Is(err, ErrWouldBlock) {

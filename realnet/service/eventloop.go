@@ -68,7 +68,7 @@ func (l *eventLoop) round(events []poller.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range events {
-		if s := l.sessions[e.Token]; s != nil && (e.Ended || !s.receiveAtRest() || !l.serve(s)) {
+		if s := l.sessions[e.Token]; s != nil && (e.Unusual || !s.receiveAtRest() || !l.serve(s)) {
 			s.wakeUp()
 		}
 	}
@@ -77,10 +77,10 @@ func (l *eventLoop) round(events []poller.Event) {
 
 // serve handles a session's buffer. It returns false if it leaves anything to the reader.
 func (l *eventLoop) serve(s *session) bool {
-	for s.consumed < len(s.buf) {
+	for served := 0; s.consumed < len(s.buf); served++ {
 		var scanner wire.Scanner
 		n, err := scanner.Scan(s.buf[s.consumed:])
-		if n == 0 || err != nil || !l.handle(s, s.buf[s.consumed:s.consumed+n]) {
+		if n == 0 || err != nil || served == restRequests || !l.handle(s, s.buf[s.consumed:s.consumed+n]) {
 			return false
 		}
 		s.consumed += n

@@ -16,6 +16,7 @@ const (
 	// restRequestBytes and restAnswerBytes bound what a session at rest receives and sends at a time.
 	restRequestBytes = minBuffer
 	restAnswerBytes  = 16 << 10
+	restRequests     = 16 // a client that sends more at a time is served by its reader, which yields in between
 	// A session that had to be woken before the loop had served it shortRest times stays awake for the next
 	// awakeReads reads of its socket. So a client that asks for ranges hardly pays for the attempts.
 	shortRest  = 4
@@ -27,6 +28,7 @@ type restingPlace struct {
 	loop   *eventLoop
 	socket *poller.Socket
 	token  uint32 // by which the loop knows the session
+	unsent bool   // the socket was full when the session was last woken
 }
 
 // rest leaves the session to its event loop, and returns when it has been woken. The buffer may have
@@ -81,6 +83,7 @@ func (s *session) wakeUp() {
 // wakeUpLocked is wakeUp for a caller that holds mu.
 func (s *session) wakeUpLocked() {
 	if s.resting {
+		s.unsent = s.socket.Unsent()
 		s.loop.poller.Unregister(s.socket)
 		s.resting, s.receiving = false, false
 		s.cond.Broadcast()
@@ -89,6 +92,9 @@ func (s *session) wakeUpLocked() {
 
 // flushUnsent writes what the socket didn't take at rest.
 func (s *session) flushUnsent() {
+	if !s.unsent {
+		return
+	}
 	_ = s.nc.SetWriteDeadline(time.Now().Add(s.stall)) // an error shows at the write
 	if s.socket.Flush() != nil {
 		s.kill()
@@ -112,7 +118,7 @@ func (s *session) receiveLocked() bool {
 	for len(s.buf) < restRequestBytes {
 		n, err := s.nc.Read(s.buf[len(s.buf):restRequestBytes])
 		if s.buf = s.buf[:len(s.buf)+n]; err != nil {
-			return errors.Is(err, poller.ErrWouldBlock) && s.socket.Drained() && !s.socket.Unsent() // TLS may answer a record
+			return errors.Is(err, poller.ErrWouldBlock) && s.socket.Drained()
 		}
 	}
 	return false

@@ -3,6 +3,7 @@ package service
 import (
 	"bufio"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/authority"
@@ -184,7 +186,9 @@ func TestRest_NotWhileTheWriterHasTheSocket(t *testing.T) {
 		require.False(t, s.isResting())
 	}
 	require.Len(t, c.Receive(wire.OpReplace).Option.Bytes, len(large))
-	require.Empty(t, c.Receive(wire.OpReplace).Option.Bytes)
+	for range 2 * awakeReads {
+		require.Nil(t, c.Receive(wire.OpReplace).Err)
+	}
 }
 
 func (s *session) answered(op wire.Op) int {
@@ -276,4 +280,17 @@ func TestRest_WhatTLSHasBufferedIsServed(t *testing.T) {
 		_, err := wire.ReadReply(answers, wire.OpGet)
 		require.NoError(t, err)
 	}
+}
+
+func TestRest_UrgentDataHidesNoRequest(t *testing.T) {
+	c, _ := newPort(newFakeBackend(t), false).connect()
+	raw, err := c.Conn.(*net.TCPConn).SyscallConn()
+	require.NoError(t, err)
+	require.NoError(t, raw.Control(func(fd uintptr) {
+		require.NoError(t, errors.Join(unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_CORK, 1),
+			unix.Send(int(fd), append(nettest.Get("k"), 'X'), unix.MSG_OOB), unix.Send(int(fd), nettest.Get("k"), 0),
+			unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_CORK, 0)))
+	}))
+	c.Receive(wire.OpGet)
+	c.Receive(wire.OpGet)
 }

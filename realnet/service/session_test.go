@@ -113,3 +113,12 @@ func TestService_SlotsAreReleased(t *testing.T) {
 func (v *Service) operatorsIdle() bool {
 	return !slices.ContainsFunc(v.openSessions(&counters{}), func(s *session) bool { return s.forOperators && s.slot.Busy() })
 }
+
+// The reader begins to wait for the client while the writer still writes the last answer.
+func TestService_ASlotIsIdleAfterItsLastAnswer(t *testing.T) {
+	s := newSession(&Service{}, nil)
+	s.queued, s.writing = 1, true
+	s.setReceiving(true)
+	s.written([]*Call{{}}, false)
+	require.False(t, s.slot.Busy())
+}

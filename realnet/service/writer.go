@@ -133,6 +133,8 @@ func (s *session) written(batch []*Call, closes bool) {
 	s.queued -= len(batch)
 	if s.queued > 0 {
 		s.slot.SetBusy()
+	} else if s.receiving { // the reader may have found updates queued, and left the slot busy
+		s.slot.KeepIdle()
 	}
 	if s.readerWaits {
 		s.cond.Broadcast()
@@ -153,5 +155,5 @@ func (s *session) send(b []byte) error {
 			return err
 		}
 	}
-	return nil
+	return s.nc.SetWriteDeadline(time.Time{}) // TLS answers key updates by itself, at any time
 }

@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -45,8 +46,10 @@ func (c *Conn) Close() error {
 // CloseWrite closes the sending side of the socket, without an alert as well.
 func (c *Conn) CloseWrite() error { return c.socket.CloseWrite() }
 
-// WriteLast writes what the socket takes of b at once. No write may be under way, and none may follow.
+// WriteLast writes what the socket takes of b at once. No write may follow. One that is under way fails,
+// and nothing is written then: a Read may be answering a key update of a client that doesn't read.
 func (c *Conn) WriteLast(b []byte) {
+	_ = c.socket.SetWriteDeadline(time.Unix(1, 0)) // an error means that it is closed
 	c.socket.hurried.Store(true)
 	_, _ = c.Write(b) // an error means that the other side is gone
 }

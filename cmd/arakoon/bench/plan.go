@@ -84,7 +84,7 @@ func (p *Plan) checkSizes() error {
 	}
 	switch {
 	case int64(p.Keys) < needed:
-		return fmt.Errorf("--keys %d: so many clients and such batches need %d", p.Keys, needed)
+		return fmt.Errorf("--keys %d: these clients and batches need at least %d keys", p.Keys, needed)
 	case int64(p.Keys)*entry > maxDataBytes:
 		return fmt.Errorf("the keys would take more than %d MiB: lower --keys or --value-bytes", maxDataBytes>>20)
 	case batch*entry > command.MaxUpdateBytes:
@@ -106,7 +106,7 @@ func (p *Plan) Execute(ctx context.Context, connect func() (*client.Client, erro
 	prefix := fmt.Sprintf("%s%016x/", p.Prefix, rand.Uint64())
 	// This removes nothing. It keeps a user that couldn't remove the keys from writing any.
 	if err := p.remove(ctx, c, prefix); err != nil {
-		return nil, "", err
+		return nil, "", fmt.Errorf("nothing was written: trying the right to remove its own keys: %w", err)
 	}
 	results, err = p.measureAll(ctx, NewData(prefix, p.Keys, p.ValueBytes), Arakoon{c}, connect)
 	p.Progress("removing the keys")

@@ -94,7 +94,7 @@ func (a *app) progressInPlace(line string) {
 }
 
 func (a *app) printBench(p *bench.Plan, results []bench.Result) error {
-	t := a.table("LOAD", "CLIENTS", "ANSWERS", "PER SECOND", "P50", "P90", "P99", "P99.9", "MAX", "STALL", "UNKNOWN")
+	t := a.table("LOAD", "CLIENTS", "ANSWERS", "PER SECOND", "P50 MS", "P90 MS", "P99 MS", "P99.9 MS", "MAX MS", "STALL MS", "UNKNOWN")
 	var list []object
 	for _, r := range results {
 		o := object{"load": r.Kind, "clients": p.Clients, "seconds": r.Took.Seconds(), "answers": r.Acked,
