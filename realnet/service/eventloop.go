@@ -26,12 +26,9 @@ type eventLoop struct {
 	calls    []*Call             // begun in this round, and submitted together at its end
 }
 
-// processorsPerLoop leaves processors to the node's own loop and its workers.
-const processorsPerLoop = 2
-
-// startEventLoops starts as many as the processors keep busy; none where there is no epoll.
+// startEventLoops starts one for each processor; none where there is no epoll.
 func (v *Service) startEventLoops() {
-	for range max(runtime.GOMAXPROCS(0)/processorsPerLoop, 1) {
+	for range runtime.GOMAXPROCS(0) {
 		p, err := poller.New()
 		if err != nil {
 			if !errors.Is(err, errors.ErrUnsupported) {
@@ -75,7 +72,8 @@ func (l *eventLoop) round(events []poller.Event) {
 	l.submit()
 }
 
-// serve handles a session's buffer. It returns false if it leaves anything to the reader.
+// serve handles a session's buffer. It returns false if it leaves anything to the reader, or the session
+// to another loop.
 func (l *eventLoop) serve(s *session) bool {
 	for served := 0; s.consumed < len(s.buf); served++ {
 		var scanner wire.Scanner
@@ -87,7 +85,7 @@ func (l *eventLoop) serve(s *session) bool {
 	}
 	s.buf, s.consumed = s.buf[:0], 0
 	s.servedAtRest++
-	return s.replyAtRest()
+	return s.replyAtRest() && s.bestLoop() == l
 }
 
 // handle serves one request, or does nothing and returns false.
@@ -113,6 +111,7 @@ func (l *eventLoop) handleUpdate(s *session, r *wire.Request) bool {
 		return false
 	}
 	l.calls = append(l.calls, c)
+	s.updateLead = min(s.updateLead+1, maxLead)
 	return true
 }
 
@@ -130,6 +129,7 @@ func (l *eventLoop) handleRead(s *session, r *wire.Request) bool {
 	}
 	s.counters.query(r.Op, &a, time.Since(from))
 	s.replies = wire.AppendAnswer(s.replies, r.Op, a)
+	s.updateLead = max(s.updateLead-1, -maxLead)
 	return true
 }
 

@@ -29,6 +29,24 @@ type restingPlace struct {
 	socket *poller.Socket
 	token  uint32 // by which the loop knows the session
 	unsent bool   // the socket was full when the session was last woken
+	// updateLead is by how many its updates at rest have lately outnumbered its reads, within ±maxLead.
+	updateLead int
+}
+
+// maxLead keeps a session that does both from moving to and fro.
+const maxLead = 8
+
+// bestLoop spreads the sessions that mostly read over all loops. Those that mostly update share the first:
+// their work goes through the node's one loop anyway, and in larger batches if it is gathered in one place.
+func (s *session) bestLoop() *eventLoop {
+	switch loops := s.service.loops; s.updateLead {
+	case maxLead:
+		return loops[0]
+	case -maxLead:
+		return loops[s.token%uint32(len(loops))]
+	default:
+		return s.loop
+	}
 }
 
 // rest leaves the session to its event loop, and returns when it has been woken. The buffer may have
@@ -42,6 +60,7 @@ func (s *session) rest() bool {
 		return false
 	}
 	s.buf, s.consumed, s.servedAtRest = s.buf[:0], 0, 0
+	s.loop = s.bestLoop()
 	s.loop.enter(s)
 	rested := s.sleep()
 	s.loop.leave(s)

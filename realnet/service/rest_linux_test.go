@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -293,4 +294,19 @@ func TestRest_UrgentDataHidesNoRequest(t *testing.T) {
 	}))
 	c.Receive(wire.OpGet)
 	c.Receive(wire.OpGet)
+}
+
+func TestRest_WritersGatherAndReadersSpread(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
+	p := newPort(newFakeBackend(t), false)
+	c, s := p.connect()
+	for i, op := range []wire.Op{wire.OpSet, wire.OpGet} {
+		nettest.Eventually(t, fmt.Sprint("it rests in loop ", i), func() bool {
+			c.Send([][]byte{nettest.Set("k", ""), nettest.Get("k")}[i])
+			c.Receive(op)
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			return s.resting && s.loop == p.service.loops[i]
+		})
+	}
 }
