@@ -53,9 +53,11 @@ func (d *replyReader) take(n int) []byte {
 	}
 }
 
-// fixed returns the next n bytes, 8 at most, valid until the next read.
+// zero is what fixed returns after an error. Nothing writes to it.
+var zero [8]byte
+
+// fixed returns the next n bytes, 8 at most unless they are buffered and within the budget, valid until the next read.
 func (d *replyReader) fixed(n int) []byte {
-	var zero [8]byte
 	if d.err != nil {
 		return zero[:n]
 	}
@@ -90,7 +92,13 @@ func (d *replyReader) bool() bool {
 
 func (d *replyReader) string() []byte { return d.take(int(d.int32())) }
 
-func (d *replyReader) text() string { return string(d.string()) }
+func (d *replyReader) text() string {
+	n := int(d.int32())
+	if d.err == nil && 0 <= n && n <= min(d.r.Buffered(), d.budget) { // as a rule: then it is copied once
+		return string(d.fixed(n))
+	}
+	return string(d.take(n))
+}
 
 func (d *replyReader) option() command.Option {
 	if !d.bool() {
