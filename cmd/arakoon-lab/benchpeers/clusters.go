@@ -25,7 +25,8 @@ type Cluster struct {
 	Connect func(ctx context.Context) (bench.Store, error) // a new client of the store's library
 	Stop    func()                                         // of etcd; the lab ends our nodes
 
-	data *bench.Data
+	data        *bench.Data
+	connectBare func(ctx context.Context) (bench.Store, error) // of our nodes
 }
 
 // StartEtcd starts three members with their data in dir, and waits for a leader.
@@ -113,7 +114,7 @@ func (s *session) startNodes(ctx context.Context, name, binary string, tls bool)
 }
 
 func describe(name string, nodes *cluster.Cluster) *Cluster {
-	c := &Cluster{Name: name}
+	c := &Cluster{Name: name, connectBare: func(ctx context.Context) (bench.Store, error) { return connectBare(ctx, nodes) }}
 	for _, n := range nodes.Names() {
 		c.PIDs = append(c.PIDs, nodes.PID(n))
 	}

@@ -86,8 +86,12 @@ func (d *side) connect(ctx context.Context, clients int) error {
 	if d.wiring == shared {
 		clients = 1
 	}
+	connect := d.Connect
+	if d.wiring == bare {
+		connect = d.connectBare
+	}
 	for range clients {
-		store, err := d.Connect(ctx)
+		store, err := connect(ctx)
 		if err != nil {
 			return err
 		}

@@ -27,6 +27,7 @@ const (
 	shared wiring = "shared" // one client of the library for all: their requests travel together
 	own    wiring = "own"    // each has its own connection, as separate programs have
 	ownTLS wiring = "tls"    // the same, and all ports speak mutual TLS
+	bare   wiring = "bare"   // each has a socket, without the library
 )
 
 func (w wiring) String() string {
@@ -50,13 +51,13 @@ type group struct {
 
 // groups has reads first: until then all stores have had the same updates.
 var groups = []group{
-	{load(bench.Reads, 1, 1), []row{{own, 17, noWorse}, {ownTLS, 0, noWorse}}},
-	{load(bench.Reads, 64, 1), []row{{shared, 10, noWorse}, {own, 10, noWorse}, {ownTLS, 0, noWorse}}},
-	{load(bench.Reads, 256, 1), []row{{shared, 8, noWorse}, {own, 8, noWorse}, {ownTLS, 0, noWorse}}},
+	{load(bench.Reads, 1, 1), []row{{own, 17, noWorse}, {ownTLS, 0, noWorse}, {bare, 17, noWorse}}},
+	{load(bench.Reads, 64, 1), []row{{shared, 10, noWorse}, {own, 10, noWorse}, {ownTLS, 0, noWorse}, {bare, 10, noWorse}}},
+	{load(bench.Reads, 256, 1), []row{{shared, 8, noWorse}, {own, 8, noWorse}, {ownTLS, 0, noWorse}, {bare, 8, noWorse}}},
 	{load(bench.Ranges, 16, 1000), []row{{own, 0, 1.2}}},
-	{load(bench.Updates, 1, 1), []row{{own, 2.5, noWorse}, {ownTLS, 0, noWorse}}},
-	{load(bench.Updates, 64, 1), []row{{shared, 6.5, noWorse}, {own, 6.5, 1.25}, {ownTLS, 0, noWorse}}},
-	{load(bench.Updates, 256, 1), []row{{shared, 6.5, noWorse}, {own, 6.5, 1.1}, {ownTLS, 0, noWorse}}},
+	{load(bench.Updates, 1, 1), []row{{own, 2.5, noWorse}, {ownTLS, 0, noWorse}, {bare, 2.5, noWorse}}},
+	{load(bench.Updates, 64, 1), []row{{shared, 6.5, noWorse}, {own, 6.5, 1.25}, {ownTLS, 0, noWorse}, {bare, 6.5, 1.25}}},
+	{load(bench.Updates, 256, 1), []row{{shared, 6.5, noWorse}, {own, 6.5, 1.1}, {ownTLS, 0, noWorse}, {bare, 6.5, 1.1}}},
 	{load(bench.Sequences, 16, 100), []row{{own, 0, 1.1}}},
 }
 
