@@ -27,9 +27,7 @@ type quota struct {
 // charge accounts for one entry of n bytes, or for skipped entries if n is kvstore.Passing. It may
 // wait for memory or a slot, and returns false if the read must stop.
 func (r *quota) charge(n int) bool {
-	if r.visited%entriesPerStep == 0 || n == kvstore.Passing {
-		r.session.yield(1)
-	}
+	r.session.yield(1)
 	if r.visited++; n == kvstore.Passing {
 		r.visited, n = r.visited+kvstore.LongWalk, 0
 	}
@@ -169,13 +167,12 @@ func (s *session) leaveLargeRead() {
 	}
 }
 
-// A reader yields the processor after yieldSteps small requests, or as much other work. With hundreds of busy
+// A reader yields the processor after yieldSteps entries or small requests. With hundreds of busy
 // connections the scheduler's own slices of 10 ms add up to seconds, which the loop would have to wait.
 const (
-	yieldSteps     = 64
-	entriesPerStep = 16  // of a range; each yield wakes an idle processor, which costs as much as a hundred entries
-	bytesPerStep   = 128 // of a request that count as a step
-	fewSteps       = 8   // fewer are forgotten at the next read of the socket, which yields anyway
+	yieldSteps   = 64
+	bytesPerStep = 128 // of a request that count as a step
+	fewSteps     = 8   // fewer are forgotten at the next read of the socket, which yields anyway
 )
 
 // yield counts the reader's work, and yields the processor every yieldSteps.
