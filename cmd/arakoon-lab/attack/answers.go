@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon-lab/lab"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -71,6 +72,7 @@ func (s *stage) pipeline(ctx context.Context, node string, connections int, requ
 				return
 			}
 			deaf(c)
+			guard.BoundUnsent(c) // or the attacker's own buffers take a GiB of the machine that the nodes are on
 			s.hit(1)
 			_, _ = c.Write(requests) // as far as the node takes them
 			<-ctx.Done()

@@ -55,6 +55,9 @@ func (s *stage) dialClient(ctx context.Context, node string) (*stranger, error) 
 	return &stranger{conn, bufio.NewReader(conn)}, nil
 }
 
+// NetConn lets guard.Socket find the socket, for its options.
+func (c *stranger) NetConn() net.Conn { return c.Conn }
+
 // ask sends an update and waits for its answer.
 func (c *stranger) ask(u command.Update) error {
 	if _, err := c.Write(wire.AppendUpdate(nil, u)); err != nil {
