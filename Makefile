@@ -38,31 +38,33 @@ build: ## bin/arakoon and the other commands
 # where no goroutine is. make lint holds the packages below the hosts to that; the
 # few tests there that start some have Beside in their names. With TINY the rest runs
 # anew, for it is the servers that read it, which Go's cache of results doesn't see.
-# The commands start hundreds of processes, so they have the detector at night only.
+# The commands start hundreds of processes, and gRPC and the simulator take a minute to
+# compile once more, so these have the detector at night only.
 # What make lint does isn't done again. Tests of sockets and processes mostly wait: the
 # others, which only compute, run beside them and let them go first.
 .PHONY: test
-test: ## all tests; those of server and client with the race detector (RACE=1: those of the commands too)
+test: ## all tests; those of server and client with the race detector (RACE=1: those of commands and etcd's port too)
 	@command -v java >/dev/null || echo "test leaves out: TLC on one small model (no Java here; make tla needs it too)"
 	@$(STEP) test sh -c 'status=0; \
 	  GOGC=400 nice $(GO) test -vet=off -timeout 20m ./core/... ./kvstore/... ./sim/... ./model/... ./cmd/arakoon-sim/... ./cmd/mutation/... ./cmd/tla & \
-	  GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race $(if $(TINY),-count=1) -timeout 20m ./realnet/... || status=1; \
-	  GORACE=atexit_sleep_ms=0 $(GO) test -vet=off $(if $(RACE),-race) $(if $(TINY),-count=1) -timeout 20m ./cmd/arakoon/... ./cmd/arakoon-lab/... || status=1; \
-	  $(GO) test -vet=off -race -run Beside $$(grep -rl "^func Test.*Beside" --include=*_test.go core kvstore sim model | xargs -n1 dirname | sort -u | sed "s,^,./,") || status=1; \
+	  GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race $(if $(TINY),-count=1) -timeout 20m $$($(GO) list ./realnet/... | grep -v /etcd$$) || status=1; \
+	  GORACE=atexit_sleep_ms=0 $(GO) test -vet=off $(if $(RACE),-race) $(if $(TINY),-count=1) -timeout 20m ./realnet/etcd ./cmd/arakoon/... ./cmd/arakoon-lab/... || status=1; \
+	  $(GO) test -vet=off -race -run Beside $$(grep -rl "^func Test.*Beside" --include=*_test.go core kvstore $(if $(RACE),sim model) | xargs -n1 dirname | sort -u | sed "s,^,./,") || status=1; \
 	  wait $$! || status=1; exit $$status'
 
 .PHONY: vet
-vet: ## gofmt, vet, exhaustive, architecture; the planted bugs still fit the sources
+vet: ## gofmt, vet, architecture; the patches of the planted bugs still fit the sources
 	@GOGC=400 $(STEP) vet sh -ec '.ci/gofmt; \
 	  $(GO) vet ./...; \
-	  $(GO) build $(PLANTED) ./sim/... ./realnet; \
-	  $(GO) tool exhaustive -d -check switch,typeswitch -typeonly arakoon-go ./...; \
+	  $(GO) run ./cmd/mutation overlay >/dev/null; \
 	  $(GO) test -count=1 ./cmd/tidy'
 
 # What staticcheck keeps lies in Go's own cache. Without that it takes minutes, which CI doesn't have.
 .PHONY: lint
-lint: vet ## the same, and staticcheck
-	@STATICCHECK_CACHE=$$($(GO) env GOCACHE)/staticcheck $(STEP) lint $(GO) tool staticcheck ./...
+lint: vet ## the same, staticcheck and exhaustive; the planted bugs compile
+	@STATICCHECK_CACHE=$$($(GO) env GOCACHE)/staticcheck $(STEP) lint sh -ec '$(GO) tool staticcheck ./...; \
+	  $(GO) tool exhaustive -d -check switch,typeswitch -typeonly arakoon-go ./...; \
+	  $(GO) build $(PLANTED) ./sim/... ./realnet'
 
 .PHONY: fuzz
 fuzz: ## every decoder's fuzz target for FUZZTIME each (3m; JOBS=2 at a time)
