@@ -162,6 +162,8 @@ func (p *Plan) measure(ctx context.Context, d *Data, kind Kind, stores []Store) 
 		took := time.Since(began).Seconds()
 		p.Progress(fmt.Sprintf("%s: %.0f of %.0f s, %.0f per second", kind, took, p.Duration.Seconds(), float64(run.Total()-before)/took))
 	}
+	for run.Total() == before && run.Wait(ctx, time.Millisecond) { // a row without any answer would say nothing
+	}
 	r := Result{Kind: kind, Window: run.Take()}
 	return r, cmp.Or(run.Stop(), ctx.Err())
 }

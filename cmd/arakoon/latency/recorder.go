@@ -53,7 +53,7 @@ func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(1, longest
 func (r *Recorder) Ack(client int, latency time.Duration) {
 	now := int64(time.Since(r.base))
 	atomicMax(&r.longest, now-r.lastAck.Swap(now))
-	r.total.Add(1)
+	defer r.total.Add(1) // last, so that what Total has counted is in a Window
 	s := &r.shards[client%shards]
 	s.mu.Lock()
 	defer s.mu.Unlock()
