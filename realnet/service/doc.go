@@ -1,6 +1,6 @@
 // Package service serves Arakoon's client protocol (package wire) for one node, which it knows as
-// a Backend. Each connection is a session with a reader goroutine and, from its first update on,
-// a writer goroutine.
+// a Backend. Each connection is a session with a reader goroutine and, once an answer to an
+// update can't be written directly, a writer goroutine.
 //
 //	socket --> reader --updates--> fair queue --> Backend.Submit --> loop: Call.HandTo
 //	             |                                                     |

@@ -38,7 +38,7 @@ type Config struct {
 }
 
 // Service speaks the Arakoon client protocol (realnet/wire): a session per
-// connection, each with a goroutine that reads and, once it has an update, one
+// connection, each with a goroutine that reads and, once it needs it, one
 // that writes the answers to updates. Between requests a session rests in an eventLoop.
 //
 // What Arakoon promises about one connection is kept with pipelining as well, by the
