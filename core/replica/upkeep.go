@@ -59,7 +59,11 @@ func (r *Replica) logNeededFrom(now core.Time) core.Instance {
 		return keep
 	}
 	hold := r.cfg.FeedHold
-	if r.orders.collapse != nil { // a peer that has stopped asking doesn't keep what an operator wants gone
+	if r.collapseIsRemoving() {
+		// A peer that has stopped fetching must not pin the segments that an operator asked to
+		// remove. The shorter hold applies only while the operator's retention is in force.
+		// Combined with the configured retention, it would remove segments that the operator
+		// wanted to keep and that the peer still needs.
 		hold = min(hold, r.cfg.Core.LeasePeriod/2)
 	}
 	for _, f := range r.upkeep.fed {
@@ -71,6 +75,12 @@ func (r *Replica) logNeededFrom(now core.Time) core.Instance {
 		keep = min(keep, e.snapshot.Instance()+1)
 	}
 	return keep
+}
+
+// collapseIsRemoving reports whether an operator's collapse has written its checkpoints and is
+// now removing segments.
+func (r *Replica) collapseIsRemoving() bool {
+	return r.orders.collapse != nil && r.orders.collapse.removing
 }
 
 // upkeepDue is when startUpkeep has something to do.
@@ -89,11 +99,11 @@ func (r *Replica) startUpkeep(now core.Time) {
 	}
 	u.dueAt = now.Add(upkeepEvery)
 	r.checkpointer.mayHaveWork = true // a reader may have released an older state
-	kept := r.logNeededFrom(now)
-	if c := r.orders.collapse; c != nil && c.removing && r.log.Collapsible(kept, c.leave) == 0 {
+	if r.collapseIsRemoving() && r.log.Collapsible(r.logNeededFrom(now), r.orders.collapse.leave) == 0 {
 		r.finishCollapse()
 	}
-	j := r.log.NextUpkeep(kept, r.retention())
+	// The end of a collapse changes both arguments, so they are computed after it.
+	j := r.log.NextUpkeep(r.logNeededFrom(now), r.retention())
 	if j == nil {
 		r.finishCollapse()
 		return
@@ -105,8 +115,8 @@ func (r *Replica) startUpkeep(now core.Time) {
 // retention is how much of the log stays below logNeededFrom. An operator's collapse or a
 // shortage of space overrides the configured value.
 func (r *Replica) retention() tlog.Retention {
-	if c := r.orders.collapse; c != nil && c.removing {
-		return tlog.Retention{Segments: c.leave}
+	if r.collapseIsRemoving() {
+		return tlog.Retention{Segments: r.orders.collapse.leave}
 	}
 	if r.space.dropRetention {
 		return tlog.Retention{}
