@@ -9,7 +9,7 @@ GO ?= go
 BUILD := $(GO) build -buildvcs=$(shell git status --porcelain >/dev/null 2>&1 && echo auto || echo false)
 STEP := .ci/step
 # With the planted bugs of sim/planted, which are not in the sources.
-PLANTED = -tags planted -overlay $$($(GO) run ./cmd/mutation overlay)
+PLANTED = -tags planted -overlay $$($(GO) run ./cmd/internal/mutate overlay)
 # TINY=1 gives demo, torture, golden, quickbench and the tests' clusters tiny
 # segments, a checkpoint every second and hardly any log behind it.
 ifneq ($(TINY),)
@@ -46,7 +46,7 @@ build: ## bin/arakoon and the other commands
 test: ## all tests; those of server and client with the race detector (RACE=1: those of commands and etcd's port too)
 	@command -v java >/dev/null || echo "test leaves out: TLC on one small model (no Java here; make tla needs it too)"
 	@$(STEP) test sh -c 'status=0; \
-	  GOGC=400 nice $(GO) test -vet=off -timeout 20m ./core/... ./kvstore/... ./sim/... ./model/... ./cmd/arakoon-sim/... ./cmd/mutation/... ./cmd/tla & \
+	  GOGC=400 nice $(GO) test -vet=off -timeout 20m ./core/... ./kvstore/... ./sim/... ./model/... ./cmd/arakoon-sim/... ./cmd/internal/mutate/... ./cmd/internal/tlacheck & \
 	  GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race $(if $(TINY),-count=1) -timeout 20m $$($(GO) list ./realnet/... | grep -v /etcd$$) || status=1; \
 	  GORACE=atexit_sleep_ms=0 $(GO) test -vet=off $(if $(RACE),-race) $(if $(TINY),-count=1) -timeout 20m ./realnet/etcd ./cmd/arakoon/... ./cmd/arakoon-lab/... || status=1; \
 	  $(GO) test -vet=off -race -run Beside $$(grep -rl "^func Test.*Beside" --include=*_test.go core kvstore $(if $(RACE),sim model) | xargs -n1 dirname | sort -u | sed "s,^,./,") || status=1; \
@@ -56,8 +56,8 @@ test: ## all tests; those of server and client with the race detector (RACE=1: t
 vet: ## gofmt, vet, architecture; the patches of the planted bugs still fit the sources
 	@GOGC=400 $(STEP) vet sh -ec '.ci/gofmt; \
 	  $(GO) vet ./...; \
-	  $(GO) run ./cmd/mutation overlay >/dev/null; \
-	  $(GO) test -count=1 ./cmd/tidy'
+	  $(GO) run ./cmd/internal/mutate overlay >/dev/null; \
+	  $(GO) test -count=1 ./cmd/internal/archcheck'
 
 # What staticcheck keeps lies in Go's own cache. Without that it takes minutes, which CI doesn't have.
 .PHONY: lint
@@ -124,7 +124,7 @@ mutants: ## planted bugs: the run that is named for each must fail (MUTANTS="--s
 
 .PHONY: mutate
 mutate: ## random small changes of the code that decides and stores: which does the simulator miss? (MUTATE=flags)
-	@$(BUILD) -o bin/mutation ./cmd/mutation
+	@$(BUILD) -o bin/mutation ./cmd/internal/mutate
 	@bin/mutation random --jobs $(or $(JOBS),2) $(MUTATE)
 
 ##@ Real processes
@@ -171,14 +171,14 @@ tls: ## each mistake of TLS in words; under load, certificates rolled and clear 
 .PHONY: etcd-judge etcd-watchers etcd-locks etcd-speed etcd-steady
 etcd-judge: ## the tests of Kubernetes and of etcd against our nodes, beside the real etcd (JUDGE="common traffic" STORES=arakoon RUN=REGEXP)
 	@$(BUILD) -o bin/arakoon ./cmd/arakoon
-	@cmd/arakoon-lab/etcdjudge/run judge $(JUDGE)
+	@cmd/arakoon/e2e/etcd/run judge $(JUDGE)
 etcd-watchers: ## 200 watchers through etcd's client miss nothing while nodes are killed (TRIAL="-for 1m")
 etcd-locks: ## 20 programs take one lock in turn through etcd's client: one that has lost it can't write
 etcd-speed: ## puts, gets and events per second through gRPC, as ratios to an etcd that syncs
 etcd-steady: ## ten minutes of puts with a compaction every 10 s: the file stops growing
 etcd-watchers etcd-locks etcd-speed etcd-steady:
 	@$(BUILD) -o bin/arakoon ./cmd/arakoon
-	@cmd/arakoon-lab/etcdjudge/run trial $(@:etcd-%=%) $(TRIAL)
+	@cmd/arakoon/e2e/etcd/run trial $(@:etcd-%=%) $(TRIAL)
 
 .PHONY: pictures
 pictures: ## the status page in Chromium while things go wrong; writes docs/images/status-*.png (PICTURES="--all DIR")
@@ -192,14 +192,14 @@ alerts: ## each alert rule fires in a real Prometheus; the dashboard's queries (
 
 .PHONY: outside
 outside: ## incidents that were reported of other databases: small disks, unplugged machines (root; OUTSIDE=-test.run=NAME)
-	@$(GO) test -c -tags outside -o bin/outside ./cmd/arakoon-lab/outside
-	@cd cmd/arakoon-lab/outside && ../../../bin/outside $(OUTSIDE)
+	@$(GO) test -c -tags outside -o bin/outside ./cmd/arakoon/e2e/system
+	@cd cmd/arakoon/e2e/system && ../../../bin/outside $(OUTSIDE)
 
 # Without cgo, as in the image: a pod's root has nothing but the binary.
 .PHONY: names
 names: ## nodes with host names under load: their addresses change, the Kubernetes manifests are played (root; NAMES=-test.run=NAME)
-	@$(GO) test -c -tags outside,names -o bin/names ./cmd/arakoon-lab/outside
-	@cd cmd/arakoon-lab/outside && CGO_ENABLED=0 ../../../bin/names -test.run=^TestNames $(NAMES)
+	@$(GO) test -c -tags outside,names -o bin/names ./cmd/arakoon/e2e/system
+	@cd cmd/arakoon/e2e/system && CGO_ENABLED=0 ../../../bin/names -test.run=^TestNames $(NAMES)
 
 # A kind that the schema lacks is only a warning to the validator, so every object must be said to pass.
 .PHONY: manifests
@@ -288,11 +288,11 @@ torture-planted: ## must fail: reads are served without a lease, so some are sta
 
 .PHONY: tla tla-long tla-traces
 tla: ## checks the short models; those with a rule left out must fail (TLA=flags)
-	@$(BUILD) -o bin/tla ./cmd/tla
+	@$(BUILD) -o bin/tla ./cmd/internal/tlacheck
 	@bin/tla $(TLA)
 
 tla-traces: ## checks 100 simulated runs against the spec, step by step (TLA=flags)
-	@$(BUILD) -o bin/tla ./cmd/tla
+	@$(BUILD) -o bin/tla ./cmd/internal/tlacheck
 	@bin/tla --traces $(or $(TRACES),100) $(TLA)
 
 tla-long: ## checks all models: an hour or two (TLA=flags)
@@ -300,7 +300,7 @@ tla-long: ## checks all models: an hour or two (TLA=flags)
 
 .PHONY: oracle
 oracle: ## compares the Go version of the spec (model/spec) with the original (ORACLE="--models all")
-	@$(BUILD) -o bin/tla ./cmd/tla
+	@$(BUILD) -o bin/tla ./cmd/internal/tlacheck
 	@bin/tla --oracle $(ORACLE)
 
 ##@ Speed
@@ -313,8 +313,8 @@ quickbench: ## updates and reads per second beside an echo of the same frames (Q
 .PHONY: bench-peers
 bench-peers: ## the same loads on ours, on etcd and on an earlier build, with goals; six minutes (BENCH="--against BINARY --only updates")
 	@$(BUILD) -o bin/ ./cmd/arakoon
-	@$(GO) build -C cmd/arakoon-lab/etcdjudge -buildvcs=false -o $(CURDIR)/bin/etcd-judge/etcd go.etcd.io/etcd/server/v3
-	@$(GO) build -C cmd/arakoon-lab/etcdjudge/benchpeers -buildvcs=false -o $(CURDIR)/bin/bench-peers .
+	@$(GO) build -C cmd/arakoon/e2e/etcd -buildvcs=false -o $(CURDIR)/bin/etcd-judge/etcd go.etcd.io/etcd/server/v3
+	@$(GO) build -C cmd/arakoon/e2e/etcd/benchpeers -buildvcs=false -o $(CURDIR)/bin/bench-peers .
 	@ETCD=bin/etcd-judge/etcd bin/bench-peers $(BENCH)
 
 .PHONY: bigstore catchup empty handover steady sites import
@@ -362,7 +362,7 @@ golden: ## replays the real Arakoon's recorded traffic, byte for byte (TINY=1 TL
 
 .PHONY: tidy
 tidy: ## imports, bans, lengths, words, citations: prints what breaks a rule
-	@$(STEP) tidy $(GO) run ./cmd/tidy
+	@$(STEP) tidy $(GO) run ./cmd/internal/archcheck
 
 .PHONY: nightly
 nightly: ## what takes long, all of it, whatever fails: hunts, power, mutants, torture, trials, fuzz; about two hours

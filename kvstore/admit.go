@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 // Admit implements core.StateMachine: the update can be decoded, keeps the limits,
@@ -50,8 +50,8 @@ func grows(u command.Update) bool {
 	case command.UpdateAs:
 		return grows(u.Update)
 	case command.Revised:
-		request, err := revised.Decode(u.Request)
-		return err == nil && revised.Grows(request)
+		request, err := mvcc.Decode(u.Request)
+		return err == nil && mvcc.Grows(request)
 	default:
 		return false
 	}

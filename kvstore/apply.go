@@ -4,13 +4,13 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/history"
 )
 
 // Apply implements core.StateMachine: one result per update of a batch, none for control
 // entries. A result is a command.Result, a *Pending whose value is still to be read, or a
-// revised.Result. A value that can't be decoded changes nothing. After an error the store is of no more use.
+// mvcc.Result. A value that can't be decoded changes nothing. After an error the store is of no more use.
 func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error) {
 	if i != s.applied+1 {
 		panic(fmt.Sprintf("kvstore: instance %d applied after %d", i, s.applied))
@@ -212,7 +212,7 @@ func (s *Store) Chain() Chain { return s.chain.value }
 
 // History returns what the newest instances have changed. Any goroutine may ask. It may be ahead of what the
 // node has published.
-func (s *Store) History() *history.History { return s.changes.History() }
+func (s *Store) History() *changefeed.History { return s.changes.History() }
 
 // Setting implements core.StateMachine.
 func (s *Store) Setting() []byte {

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -24,7 +24,7 @@ type immutableMemtable struct {
 	memtable
 	applied core.Instance
 	meta    meta
-	policy  *access.Policy
+	policy  *auth.Policy
 	// revised is that of the second map, with none of the state and the figures; nil while the feature is off.
 	revised *immutableMemtable
 

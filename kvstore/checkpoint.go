@@ -6,7 +6,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
-	"github.com/openvstorage/arakoon-go/kvstore/sorted"
+	"github.com/openvstorage/arakoon-go/kvstore/internal/memtree"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -56,7 +56,7 @@ func (c changes) Len() int { return c.entries.Len() }
 
 // edits walks over the entries.
 type edits struct {
-	iter   sorted.Iterator[entry]
+	iter   memtree.Iterator[entry]
 	values valueBlocks
 	more   bool // iter is at an entry
 }

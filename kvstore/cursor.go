@@ -2,7 +2,7 @@ package kvstore
 
 import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/sorted"
+	"github.com/openvstorage/arakoon-go/kvstore/internal/memtree"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -23,7 +23,7 @@ type cursor struct {
 // memtableCursor is a place in a memtable.
 type memtableCursor struct {
 	memtable *memtable
-	iter     sorted.Iterator[entry]
+	iter     memtree.Iterator[entry]
 	ok       bool
 	key      string
 	entry    entry

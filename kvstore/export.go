@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -38,7 +38,7 @@ type manifest struct {
 	keys    uint64
 	sum     Digest
 	meta    meta
-	policy  []byte       // access.Policy, encoded
+	policy  []byte       // auth.Policy, encoded
 	second  *tree.Totals // nil: there is one tree
 }
 
@@ -108,7 +108,7 @@ func decodeManifest(b []byte) (manifest, error) {
 	if m.policy = append([]byte(nil), rest...); b[0] != m.version() {
 		return manifest{}, fmt.Errorf("%w: version %d with a policy of %d bytes", errManifest, b[0], len(m.policy))
 	}
-	_, err := access.Decode(m.policy)
+	_, err := auth.Decode(m.policy)
 	if err == nil {
 		m.meta, err = decodeMeta(body[manifestHeader:metaEnd])
 	}

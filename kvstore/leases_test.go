@@ -12,17 +12,17 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/keeper"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 )
 
-func newRevisedCluster(t *testing.T, r keeper.Retention) *testCluster {
+func newRevisedCluster(t *testing.T, r lessor.Retention) *testCluster {
 	c := newTestCluster(t, 3, 0, Options{Revisions: r})
 	require.NoError(t, c.submit(enableRevisions).Err)
 	return c
 }
 
-func (c *testCluster) revise(request revised.Request) revised.Result {
+func (c *testCluster) revise(request mvcc.Request) mvcc.Result {
 	a := c.submit(envelope(request))
 	require.NoError(c.t, a.Err)
 	r, err := RevisedResultOf(a.Result)
@@ -37,14 +37,14 @@ func (n *testNode) ask(question any) (tag any) {
 	return tag
 }
 
-func (c *testCluster) consult(question any) keeper.LeaseStatus {
+func (c *testCluster) consult(question any) lessor.LeaseStatus {
 	a := c.await(c.master().ask(question))
 	require.NoError(c.t, a.Err)
-	return a.Result.(keeper.LeaseStatus)
+	return a.Result.(lessor.LeaseStatus)
 }
 
 // counters are those of the node that has applied most.
-func (c *testCluster) counters() revised.Counters {
+func (c *testCluster) counters() mvcc.Counters {
 	newest := c.nodes[0].store
 	for _, n := range c.nodes {
 		if n.store.Applied() > newest.Applied() {
@@ -53,7 +53,7 @@ func (c *testCluster) counters() revised.Counters {
 	}
 	v := view(newest)
 	defer v.Release()
-	counters, err := revised.ReadCounters(v.Revised())
+	counters, err := mvcc.ReadCounters(v.Revised())
 	require.NoError(c.t, err)
 	return counters
 }
@@ -74,41 +74,41 @@ func (c *testCluster) lastsFor(since core.Time) time.Duration {
 }
 
 func TestLease_LastsWhileKeptAliveAndEndsWithItsKeys(t *testing.T) {
-	c := newRevisedCluster(t, keeper.Retention{})
-	c.revise(revised.Grant{ID: 1, TTL: 5})
-	c.revise(revised.Put{Key: "k", Lease: 1})
-	require.True(t, c.consult(keeper.KeepAlive{ID: 1}).Lease.Renewed)
+	c := newRevisedCluster(t, lessor.Retention{})
+	c.revise(mvcc.Grant{ID: 1, TTL: 5})
+	c.revise(mvcc.Put{Key: "k", Lease: 1})
+	require.True(t, c.consult(lessor.KeepAlive{ID: 1}).Lease.Renewed)
 	applied := c.master().store.Applied()
 	for range 4 {
 		c.pass(4 * time.Second)
-		require.Less(t, c.consult(keeper.TimeToLive{ID: 1}).Remaining, time.Second)
-		require.Equal(t, 5*time.Second, c.consult(keeper.KeepAlive{ID: 1}).Remaining)
+		require.Less(t, c.consult(lessor.TimeToLive{ID: 1}).Remaining, time.Second)
+		require.Equal(t, 5*time.Second, c.consult(lessor.KeepAlive{ID: 1}).Remaining)
 	}
 	require.Equal(t, applied, c.master().store.Applied(), "only the first keep-alive enters the log")
 	require.InDelta(t, 5.2, c.lastsFor(c.now).Seconds(), 0.15)
 	require.Zero(t, c.counters().Keys)
-	require.Equal(t, keeper.LeaseStatus{Revision: 3}, c.consult(keeper.KeepAlive{ID: 1}))
+	require.Equal(t, lessor.LeaseStatus{Revision: 3}, c.consult(lessor.KeepAlive{ID: 1}))
 	for _, n := range c.nodes {
 		if n != c.master() {
-			require.ErrorIs(t, c.await(n.ask(keeper.KeepAlive{ID: 1})).Err, replica.ErrNotMaster)
+			require.ErrorIs(t, c.await(n.ask(lessor.KeepAlive{ID: 1})).Err, replica.ErrNotMaster)
 		}
 	}
-	c.revise(revised.Grant{ID: 2, TTL: revised.MaxTTL})
-	require.Equal(t, revised.MaxTTL*time.Second, c.consult(keeper.KeepAlive{ID: 2}).Remaining)
+	c.revise(mvcc.Grant{ID: 2, TTL: mvcc.MaxTTL})
+	require.Equal(t, mvcc.MaxTTL*time.Second, c.consult(lessor.KeepAlive{ID: 2}).Remaining)
 }
 
 func TestLease_IsWholeAgainAtANewMasterOnlyIfItWasRenewed(t *testing.T) {
-	c := newRevisedCluster(t, keeper.Retention{})
-	c.revise(revised.Grant{ID: 1, TTL: 10})
-	c.consult(keeper.KeepAlive{ID: 1})
+	c := newRevisedCluster(t, lessor.Retention{})
+	c.revise(mvcc.Grant{ID: 1, TTL: 10})
+	c.consult(lessor.KeepAlive{ID: 1})
 	c.pass(8 * time.Second)
-	c.consult(keeper.KeepAlive{ID: 1})
+	c.consult(lessor.KeepAlive{ID: 1})
 	c.changeMaster()
 	require.InDelta(t, 10.3, c.lastsFor(c.now).Seconds(), 0.2)
 
 	c.pass(time.Minute) // the state's clock stands still meanwhile
 	granted, allowed := c.now, 42*time.Second
-	c.revise(revised.Grant{ID: 2, TTL: 40})
+	c.revise(mvcc.Grant{ID: 2, TTL: 40})
 	for range 4 {
 		c.pass(8 * time.Second)
 		allowed += c.changeMaster() + 1200*time.Millisecond
@@ -120,34 +120,34 @@ func TestLease_IsWholeAgainAtANewMasterOnlyIfItWasRenewed(t *testing.T) {
 
 // The last Tick before the change comes right after the grant.
 func TestLease_NeverRenewedIsNotShortenedByANewMaster(t *testing.T) {
-	c := newRevisedCluster(t, keeper.Retention{})
-	c.revise(revised.Grant{ID: 1, TTL: 100})
+	c := newRevisedCluster(t, lessor.Retention{})
+	c.revise(mvcc.Grant{ID: 1, TTL: 100})
 	c.pass(900 * time.Millisecond)
 	granted := c.now
-	c.revise(revised.Grant{ID: 2, TTL: 5})
+	c.revise(mvcc.Grant{ID: 2, TTL: 5})
 	c.until("a Tick", func() bool { return c.counters().Clock == 1 })
 	used := c.now.Sub(granted)
 	c.changeMaster()
-	require.GreaterOrEqual(t, c.consult(keeper.TimeToLive{ID: 2}).Remaining, 5*time.Second-used)
+	require.GreaterOrEqual(t, c.consult(lessor.TimeToLive{ID: 2}).Remaining, 5*time.Second-used)
 }
 
 func TestLease_AKeepAliveWaitsForTheExpireThatIsUnderWay(t *testing.T) {
-	c := newRevisedCluster(t, keeper.Retention{})
-	c.revise(revised.Grant{ID: 1, TTL: 2})
-	c.consult(keeper.KeepAlive{ID: 1})
+	c := newRevisedCluster(t, lessor.Retention{})
+	c.revise(mvcc.Grant{ID: 1, TTL: 2})
+	c.consult(lessor.KeepAlive{ID: 1})
 	m := c.master()
 	last := m.Reads().Freshness().Last
 	c.until("an Expire", func() bool { return m.Reads().Freshness().Last > last })
-	require.False(t, c.consult(keeper.KeepAlive{ID: 1}).Found)
-	c.revise(revised.Grant{ID: 1, TTL: 2})
-	require.True(t, c.consult(keeper.KeepAlive{ID: 1}).Found, "the same ID is another lease")
+	require.False(t, c.consult(lessor.KeepAlive{ID: 1}).Found)
+	c.revise(mvcc.Grant{ID: 1, TTL: 2})
+	require.True(t, c.consult(lessor.KeepAlive{ID: 1}).Found, "the same ID is another lease")
 }
 
 // The others have accepted an Expire when its master is cut off. The next one knows so only at its barrier.
 func TestLease_IsNotRenewedWithoutTheReadLease(t *testing.T) {
-	c := newRevisedCluster(t, keeper.Retention{})
-	c.revise(revised.Grant{ID: 1, TTL: 2})
-	c.consult(keeper.KeepAlive{ID: 1})
+	c := newRevisedCluster(t, lessor.Retention{})
+	c.revise(mvcc.Grant{ID: 1, TTL: 2})
+	c.consult(lessor.KeepAlive{ID: 1})
 	clear(c.answers)
 	old := c.master()
 	last := old.Reads().Freshness().Last
@@ -155,12 +155,12 @@ func TestLease_IsNotRenewedWithoutTheReadLease(t *testing.T) {
 	old.cutOff = true
 	c.until("the end of the lease", func() bool {
 		for _, n := range c.nodes {
-			n.ask(keeper.KeepAlive{ID: 1})
+			n.ask(lessor.KeepAlive{ID: 1})
 		}
 		return c.counters().Leases == 0
 	})
 	for _, a := range c.answers {
-		status, _ := a.Result.(keeper.LeaseStatus)
+		status, _ := a.Result.(lessor.LeaseStatus)
 		require.False(t, status.Found)
 	}
 }
@@ -169,7 +169,7 @@ func TestLease_IsNotRenewedWithoutTheReadLease(t *testing.T) {
 func TestLease_NeverEndsWithinItsLengthAfterAKeepAlive(t *testing.T) {
 	answered, ended := 0, 0
 	for seed := range uint64(6) {
-		rng, c := rand.New(rand.NewPCG(seed, 9)), newRevisedCluster(t, keeper.Retention{})
+		rng, c := rand.New(rand.NewPCG(seed, 9)), newRevisedCluster(t, lessor.Retention{})
 		holders := make([]holder, 12)
 		for range 4000 {
 			c.disturb(rng)
@@ -223,11 +223,11 @@ func (h *holder) act(c *testCluster, rng *rand.Rand, id int64) {
 	}
 	h.sentAt, h.nextAt = c.now, c.now.Add(holderTTL-time.Second+time.Duration(rng.IntN(1300))*time.Millisecond)
 	if h.serial != 0 {
-		h.tag = n.ask(keeper.KeepAlive{ID: id})
+		h.tag = n.ask(lessor.KeepAlive{ID: id})
 		return
 	}
 	h.tag = new(int)
-	n.Submit(replica.Request{Update: command.Encode(envelope(revised.Grant{ID: id, TTL: int64(holderTTL / time.Second)})), Tag: h.tag})
+	n.Submit(replica.Request{Update: command.Encode(envelope(mvcc.Grant{ID: id, TTL: int64(holderTTL / time.Second)})), Tag: h.tag})
 }
 
 func (h *holder) check(c *testCluster, id int64, run string) {
@@ -238,7 +238,7 @@ func (h *holder) check(c *testCluster, id int64, run string) {
 	for _, n := range c.nodes {
 		if c.now < h.promised && n.Reads().Leased(c.clock) && !n.paused {
 			v := view(n.store)
-			l, _ := revised.ReadLease(v.Revised(), id)
+			l, _ := mvcc.ReadLease(v.Revised(), id)
 			v.Release()
 			if l.Serial != h.serial {
 				c.t.Fatalf("%s: lease %d has ended %v before its time", run, id, h.promised.Sub(c.now))
@@ -249,10 +249,10 @@ func (h *holder) check(c *testCluster, id int64, run string) {
 
 func (h *holder) hear(a replica.Answer) {
 	switch r := a.Result.(type) {
-	case keeper.LeaseStatus:
+	case lessor.LeaseStatus:
 		h.serial, h.promised = r.Lease.Serial, h.sentAt.Add(r.Remaining)
 		h.answered++
-	case revised.Result:
+	case mvcc.Result:
 		if r.Refusal == 0 {
 			h.serial, h.promised = r.Leases[0].Serial, h.sentAt.Add(holderTTL)
 		}
@@ -266,12 +266,12 @@ func (h *holder) hear(a replica.Answer) {
 // Limit: leases that end in one update
 func TestLease_ManyEndInBoundedStepsAndOtherUpdatesPass(t *testing.T) {
 	const leases, keysEach = 3000, 2
-	c := newRevisedCluster(t, keeper.Retention{})
+	c := newRevisedCluster(t, lessor.Retention{})
 	m := c.master()
 	for id := range int64(leases) {
-		m.Submit(replica.Request{Update: command.Encode(envelope(revised.Grant{ID: 1 + id, TTL: 5}))})
+		m.Submit(replica.Request{Update: command.Encode(envelope(mvcc.Grant{ID: 1 + id, TTL: 5}))})
 		for k := range keysEach {
-			m.Submit(replica.Request{Update: command.Encode(envelope(revised.Put{Key: fmt.Sprint(id, "/", k), Lease: 1 + id}))})
+			m.Submit(replica.Request{Update: command.Encode(envelope(mvcc.Put{Key: fmt.Sprint(id, "/", k), Lease: 1 + id}))})
 		}
 	}
 	c.until("all keys", func() bool { return c.counters().Keys == leases*keysEach })
@@ -284,12 +284,12 @@ func TestLease_ManyEndInBoundedStepsAndOtherUpdatesPass(t *testing.T) {
 }
 
 func TestCompaction_ByAgeGoesOnAtANewMaster(t *testing.T) {
-	c := newRevisedCluster(t, keeper.Retention{Age: 40 * time.Second})
+	c := newRevisedCluster(t, lessor.Retention{Age: 40 * time.Second})
 	began := c.now
-	c.revise(revised.Put{Key: "k"})
-	old := c.revise(revised.Put{Key: "k"}).Revision
+	c.revise(mvcc.Put{Key: "k"})
+	old := c.revise(mvcc.Put{Key: "k"}).Revision
 	c.pass(20 * time.Second)
-	young := c.revise(revised.Put{Key: "k"}).Revision
+	young := c.revise(mvcc.Put{Key: "k"}).Revision
 	c.changeMaster()
 	c.until("a compaction", func() bool { return c.counters().Compacted > 0 })
 	require.InDelta(t, 43, c.now.Sub(began).Seconds(), 3)
@@ -303,11 +303,11 @@ func TestCompaction_ByAgeGoesOnAtANewMaster(t *testing.T) {
 
 func TestCompaction_ByBytesOrNever(t *testing.T) {
 	for _, keep := range []int64{1000, -1} {
-		c := newRevisedCluster(t, keeper.Retention{Age: -1, Bytes: keep})
+		c := newRevisedCluster(t, lessor.Retention{Age: -1, Bytes: keep})
 		for i := range 8 {
-			r := c.revise(revised.Put{Key: "k", Value: make([]byte, 500)})
+			r := c.revise(mvcc.Put{Key: "k", Value: make([]byte, 500)})
 			if i == 5 {
-				c.revise(revised.Compact{Revision: 2}) // closes the run
+				c.revise(mvcc.Compact{Revision: 2}) // closes the run
 			}
 			require.EqualValues(t, i+2, r.Revision)
 		}
@@ -318,10 +318,10 @@ func TestCompaction_ByBytesOrNever(t *testing.T) {
 
 func TestLease_OfARestoreIsWholeWhenThatHasFinished(t *testing.T) {
 	c := newTestCluster(t, 3, 0, Options{Functions: WithRestore(nil)})
-	for i, p := range []revised.Part{{}, {Leases: []revised.Lease{{ID: 1, TTL: 5}}}, {Last: true}} {
+	for i, p := range []mvcc.Part{{}, {Leases: []mvcc.Lease{{ID: 1, TTL: 5}}}, {Last: true}} {
 		c.pass(8 * time.Second)
 		p.ID, p.Number, p.Revision = 1, int64(i), 100
-		a := c.submit(command.UserFunction{Name: RestoreFunction, Arg: command.Some(revised.EncodePart(p))})
+		a := c.submit(command.UserFunction{Name: RestoreFunction, Arg: command.Some(mvcc.EncodePart(p))})
 		require.NoError(t, cmp.Or(a.Err, ResultOf(a.Result).Err()))
 	}
 	require.Less(t, c.master().store.Applied(), core.Instance(10), "the master has proposed what is refused")

@@ -5,7 +5,7 @@ import (
 
 	"github.com/tidwall/btree"
 
-	"github.com/openvstorage/arakoon-go/kvstore/sorted"
+	"github.com/openvstorage/arakoon-go/kvstore/internal/memtree"
 )
 
 // clearedDegree is the degree of the tree of prefix tombstones. Every write after a published view
@@ -18,7 +18,7 @@ type prefixTombstone struct {
 }
 
 type (
-	entryMap  = sorted.Map[entry]
+	entryMap  = memtree.Map[entry]
 	prefixMap = btree.Map[string, prefixTombstone]
 )
 

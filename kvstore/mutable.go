@@ -1,7 +1,7 @@
 package kvstore
 
 import (
-	"github.com/openvstorage/arakoon-go/kvstore/history"
+	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
@@ -17,12 +17,12 @@ type mutableMemtable struct {
 	knownEmpty emptyRanges // ranges without a visible key, here or in the base
 	err        error       // the first failed read of the base; the state is invalid after it
 
-	changes *history.Recorder // is told of each write that has an effect; nil in the second map
+	changes *changefeed.Recorder // is told of each write that has an effect; nil in the second map
 
 	writtenEntries, writtenBytes int // written by the instance that is being applied
 }
 
-func newMutableMemtable(changes *history.Recorder) mutableMemtable {
+func newMutableMemtable(changes *changefeed.Recorder) mutableMemtable {
 	return mutableMemtable{memtable: newMemtable(), changes: changes}
 }
 

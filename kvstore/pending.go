@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -76,13 +76,13 @@ func (p *Pending) Release() {
 }
 
 // ResultOf turns a result of Apply into a command.Result. It reads and releases a *Pending. Of a
-// revised.Result it gives what the apply chain has, with the revision as Count.
+// mvcc.Result it gives what the apply chain has, with the revision as Count.
 func ResultOf(result any) command.Result {
 	if p, isPending := result.(*Pending); isPending {
 		defer p.Release()
 		return p.Read()
 	}
-	if r, isRevised := result.(revised.Result); isRevised {
+	if r, isRevised := result.(mvcc.Result); isRevised {
 		return summaryOf(&r)
 	}
 	return result.(command.Result)

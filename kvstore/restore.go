@@ -6,10 +6,10 @@ import (
 	"maps"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// RestoreFunction names the call whose argument is an encoded revised.Part. It needs the role admin on all
+// RestoreFunction names the call whose argument is an encoded mvcc.Part. It needs the role admin on all
 // keys, and enables the feature revisions. The store executes it itself. It travels as a call of a user
 // function since not every build of this version has it: so a master refuses it while a node lacks it, and
 // such a node stops where it would otherwise go on with another state.
@@ -30,8 +30,8 @@ func (s *Store) restore(caller string, part []byte) outcome {
 		return o
 	}
 	space := s.revised.use(s.txn.mutable.base)
-	r := revised.Restore(space, part)
-	if r.Refusal == revised.ErrUnreadable {
+	r := mvcc.Restore(space, part)
+	if r.Refusal == mvcc.ErrUnreadable {
 		space.succeeded(cmp.Or(space.Err(), r.Err()))
 	}
 	if r.Refusal != 0 {

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"sync/atomic"
 
-	"github.com/openvstorage/arakoon-go/kvstore/keeper"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -24,7 +24,7 @@ func (b *base) second() *base {
 	return second
 }
 
-// mapReader implements revised.Reader.
+// mapReader implements mvcc.Reader.
 type mapReader struct {
 	memtable    *memtable
 	base        *base
@@ -43,10 +43,10 @@ func (r *mapReader) succeeded(err error) bool {
 	return r.err == nil
 }
 
-// Err implements revised.Reader.
+// Err implements mvcc.Reader.
 func (r *mapReader) Err() error { return r.err }
 
-// Get implements revised.Reader.
+// Get implements mvcc.Reader.
 func (r *mapReader) Get(key string) (value []byte, found bool) {
 	stored, found, err := r.memtable.findOver(r.base, key)
 	if found && err == nil {
@@ -55,7 +55,7 @@ func (r *mapReader) Get(key string) (value []byte, found bool) {
 	return value, r.succeeded(err) && found
 }
 
-// Ascend implements revised.Reader.
+// Ascend implements mvcc.Reader.
 func (r *mapReader) Ascend(from, to string, visit func(key string, value []byte) bool) {
 	c := newCursor(r.base, r.memtable)
 	c.knownEmpty = r.knownEmpty
@@ -67,7 +67,7 @@ func (r *mapReader) Ascend(from, to string, visit func(key string, value []byte)
 	}))
 }
 
-// Count implements revised.Reader. It visits the entries of the memtables within the range, but not those
+// Count implements mvcc.Reader. It visits the entries of the memtables within the range, but not those
 // of the tree.
 func (r *mapReader) Count(from, to string) int {
 	return r.countOver(r.memtable, from, to, r.countInBase, r.base.ascendingLookup())
@@ -115,17 +115,17 @@ func (r *mapReader) countOver(m *memtable, from, to string, countBelow func(from
 	return n
 }
 
-// revisedSpace is the second map as updates see it. It implements revised.Space, and belongs to the apply job.
+// revisedSpace is the second map as updates see it. It implements mvcc.Space, and belongs to the apply job.
 type revisedSpace struct {
 	mapReader
 	mutable mutableMemtable
-	keeper  *keeper.Keeper
+	keeper  *lessor.Keeper
 	used    bool // by the instance that is being applied; only then it has a base
 
 	resultBytes int // of the large results of that instance
 }
 
-func newRevisedSpace(k *keeper.Keeper) *revisedSpace {
+func newRevisedSpace(k *lessor.Keeper) *revisedSpace {
 	s := &revisedSpace{mutable: newMutableMemtable(nil), keeper: k}
 	s.memtable, s.knownEmpty = &s.mutable.memtable, &s.mutable.knownEmpty
 	return s
@@ -140,26 +140,26 @@ func (s *revisedSpace) use(b *base) *revisedSpace {
 	return s
 }
 
-// Err implements revised.Reader.
+// Err implements mvcc.Reader.
 func (s *revisedSpace) Err() error { return cmp.Or(s.err, s.mutable.err) }
 
-// Set implements revised.Space.
+// Set implements mvcc.Space.
 func (s *revisedSpace) Set(key string, value []byte) {
 	s.mutable.set(key, value)
 	s.tellKeeper(key, value)
 }
 
-// Delete implements revised.Space.
+// Delete implements mvcc.Space.
 func (s *revisedSpace) Delete(key string) {
 	s.mutable.remove(key)
 	s.tellKeeper(key, nil)
 }
 
-// DeletePrefix implements revised.Space.
+// DeletePrefix implements mvcc.Space.
 func (s *revisedSpace) DeletePrefix(prefix string) { s.mutable.clearPrefix(prefix) }
 
 func (s *revisedSpace) tellKeeper(key string, value []byte) {
-	if l, isLease := revised.LeaseWritten(key, value); isLease {
+	if l, isLease := mvcc.LeaseWritten(key, value); isLease {
 		s.keeper.NoteLease(l)
 	}
 }

@@ -4,10 +4,10 @@ import (
 	"cmp"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/keeper"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 )
 
 // ErrRevisionsOff is the failure of whatever needs the revised key space before that is enabled.
@@ -28,7 +28,7 @@ const ballotKey = "\x00ballot"
 
 // Revised returns the revised key space, or nil while the feature is off. Each call gives a new Reader,
 // for one goroutine, which is valid while the view is retained. It checks no roles: see CheckRevised.
-func (v *View) Revised() revised.Reader {
+func (v *View) Revised() mvcc.Reader {
 	if v.revised == nil {
 		return nil
 	}
@@ -37,7 +37,7 @@ func (v *View) Revised() revised.Reader {
 
 // CheckRevised returns nil if the view's policy allows a request to a user. Otherwise it returns a
 // *command.Error: ErrRevisionsOff, or one with CodeDenied. Updates are checked again when they are applied.
-func (v *View) CheckRevised(user string, request revised.Request) error {
+func (v *View) CheckRevised(user string, request mvcc.Request) error {
 	if v.revised == nil {
 		return ErrRevisionsOff
 	}
@@ -45,19 +45,19 @@ func (v *View) CheckRevised(user string, request revised.Request) error {
 		return nil
 	}
 	r := v.Revised()
-	if err := checkFootprint(v.policy, user, revised.FootprintOf(r, request)); r.Err() == nil {
+	if err := checkFootprint(v.policy, user, mvcc.FootprintOf(r, request)); r.Err() == nil {
 		return err
 	}
 	return command.Errorf(command.CodeUnknownFailure, "this node can't read its store: %v", r.Err())
 }
 
-// CheckLeases returns nil if a user may use the leases of a request (revised.LeasesUsed): each has no key, or one that
+// CheckLeases returns nil if a user may use the leases of a request (mvcc.LeasesUsed): each has no key, or one that
 // the user may write. So a stranger's key doesn't get onto a lock's lease, and if one does, its holder can still
 // keep it alive. The master checks this before it proposes; it is not checked again.
-func (v *View) CheckLeases(user string, request revised.Request) (denial error) {
-	ids := revised.LeasesUsed(request)
+func (v *View) CheckLeases(user string, request mvcc.Request) (denial error) {
+	ids := mvcc.LeasesUsed(request)
 	for i := 0; v.revised != nil && i < len(ids) && denial == nil; i++ {
-		revised.EachKeyOfLease(v.Revised(), ids[i], func(key string) bool {
+		mvcc.EachKeyOfLease(v.Revised(), ids[i], func(key string) bool {
 			denial = v.policy.Require(user, command.Grant{Role: command.RoleWrite, Prefix: key})
 			return denial != nil
 		})
@@ -76,15 +76,15 @@ func (v *View) features() []string {
 // RevisedResultOf returns what Apply has given for a command.Revised. The error is a *command.Error; the
 // key space's own refusals are in the result. With CodeUnknownFailure the update was executed, with any other
 // code nothing happened: CodeDenied, CodeNotSupported (the feature is off), CodeMaxConnections (try again).
-func RevisedResultOf(result any) (revised.Result, error) {
-	if r, executed := result.(revised.Result); executed {
+func RevisedResultOf(result any) (mvcc.Result, error) {
+	if r, executed := result.(mvcc.Result); executed {
 		return r, nil
 	}
-	return revised.Result{}, ResultOf(result).Err()
+	return mvcc.Result{}, ResultOf(result).Err()
 }
 
 // summaryOf is the part of a result that enters the apply chain. The rest follows from the state.
-func summaryOf(r *revised.Result) command.Result {
+func summaryOf(r *mvcc.Result) command.Result {
 	summary := command.Result{Count: int(r.Revision)}
 	switch {
 	case r.Refusal != 0:
@@ -95,7 +95,7 @@ func summaryOf(r *revised.Result) command.Result {
 	return summary
 }
 
-// Duties implements core.StateMachine; it is a *keeper.Keeper.
+// Duties implements core.StateMachine; it is a *lessor.Keeper.
 func (s *Store) Duties() core.Duties { return s.keeper }
 
 // admitFeatureUpdate keeps clients from speaking for the master, or for its clock.
@@ -104,15 +104,15 @@ func admitFeatureUpdate(u command.FeatureUpdate) error {
 	if !isRevised {
 		return command.CheckFeature(u.(command.EnableFeature).Name)
 	}
-	request, err := revised.Decode(envelope.Request)
+	request, err := mvcc.Decode(envelope.Request)
 	if err != nil {
 		return command.Errorf(command.CodeBadInput, "%v", err)
 	}
 	mastersOwn := envelope.Ballot != ""
 	switch r := request.(type) {
-	case revised.Renewed, revised.Expire, revised.Tick:
+	case mvcc.Renewed, mvcc.Expire, mvcc.Tick:
 		mastersOwn = true
-	case revised.Grant:
+	case mvcc.Grant:
 		mastersOwn = mastersOwn || r.Clock != 0
 	default:
 	}
@@ -143,8 +143,8 @@ func (s *Store) executeRevised(caller string, u command.Revised) outcome {
 	if err := s.mayExecuteRevised(caller, u); err != nil {
 		return policyOutcome(err)
 	}
-	r := revised.Execute(space, u.Request)
-	if r.Refusal == revised.ErrUnreadable {
+	r := mvcc.Execute(space, u.Request)
+	if r.Refusal == mvcc.ErrUnreadable {
 		space.succeeded(cmp.Or(space.Err(), r.Err()))
 	}
 	return outcome{Result: summaryOf(&r), revised: &r, textUnchained: r.Refusal != 0}
@@ -163,12 +163,12 @@ func (s *Store) mayExecuteRevised(caller string, u command.Revised) error {
 	case policy.Open():
 		return nil
 	}
-	request, _ := revised.Decode(u.Request) // nil has no footprint, and Execute refuses it
-	return checkFootprint(policy, caller, revised.FootprintOf(space, request))
+	request, _ := mvcc.Decode(u.Request) // nil has no footprint, and Execute refuses it
+	return checkFootprint(policy, caller, mvcc.FootprintOf(space, request))
 }
 
 // checkFootprint applies the roles on prefixes to revised keys.
-func checkFootprint(p *access.Policy, user string, f revised.Footprint) error {
+func checkFootprint(p *auth.Policy, user string, f mvcc.Footprint) error {
 	err := p.CheckUpdate(user, command.Nop{}) // it is a user
 	if f.Admin || f.Master {
 		err = p.Require(user, command.Grant{Role: command.RoleAdmin})
@@ -176,12 +176,12 @@ func checkFootprint(p *access.Policy, user string, f revised.Footprint) error {
 	return cmp.Or(checkSpans(p, user, command.RoleWrite, f.Writes), checkSpans(p, user, command.RoleRead, f.Reads), err)
 }
 
-func checkSpans(p *access.Policy, user string, role command.Role, spans []revised.Span) (err error) {
+func checkSpans(p *auth.Policy, user string, role command.Role, spans []mvcc.Span) (err error) {
 	for i := 0; i < len(spans) && err == nil; i++ {
 		switch s := spans[i]; s.End {
 		case "":
 			err = p.Require(user, command.Grant{Role: role, Prefix: s.Key})
-		case revised.NoEnd:
+		case mvcc.NoEnd:
 			err = p.RequireRange(user, role, command.Including(s.Key), command.Open())
 		default:
 			err = p.RequireRange(user, role, command.Including(s.Key), command.Excluding(s.End))
@@ -191,7 +191,7 @@ func checkSpans(p *access.Policy, user string, role command.Role, spans []revise
 }
 
 // revisedResult is what Apply returns for a revised update that was executed.
-func (s *Store) revisedResult(r *revised.Result) any {
+func (s *Store) revisedResult(r *mvcc.Result) any {
 	if size := resultBytes(r); size > maxCopiedValue {
 		if s.revised.resultBytes += size; s.revised.resultBytes > maxInstanceResults {
 			return command.Failed(command.CodeUnknownFailure, "the update was executed, but its answer was dropped: too many large ones wait")
@@ -200,7 +200,7 @@ func (s *Store) revisedResult(r *revised.Result) any {
 	return *r
 }
 
-func resultBytes(r *revised.Result) (n int) {
+func resultBytes(r *mvcc.Result) (n int) {
 	for i := range r.Entries {
 		n += listItemOverhead + len(r.Entries[i].Key) + len(r.Entries[i].Value)
 	}
@@ -215,8 +215,8 @@ func resultBytes(r *revised.Result) (n int) {
 func (s *Store) endRevisedInstance(v core.Value) {
 	space, plain := s.revised, &s.txn.mutable
 	if b, isBarrier := v.Barrier(); isBarrier {
-		if newest, _ := space.use(plain.base).Get(ballotKey); keeper.BallotBytes(b) > string(newest) {
-			space.Set(ballotKey, []byte(keeper.BallotBytes(b)))
+		if newest, _ := space.use(plain.base).Get(ballotKey); lessor.BallotBytes(b) > string(newest) {
+			space.Set(ballotKey, []byte(lessor.BallotBytes(b)))
 		}
 	}
 	if !space.used {

@@ -13,14 +13,14 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/keeper"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
 var enableRevisions = command.EnableFeature{Name: command.FeatureRevisions}
 
-func envelope(r revised.Request) command.Revised { return command.Revised{Request: revised.Encode(r)} }
+func envelope(r mvcc.Request) command.Revised { return command.Revised{Request: mvcc.Encode(r)} }
 
 func updatesValue(updates ...command.Update) core.Value {
 	var encoded [][]byte
@@ -60,18 +60,18 @@ func randomRevised(rng *rand.Rand, age int) command.Update {
 	key, lease := fmt.Sprintf("ax%d", rng.IntN(9)), int64(1+rng.IntN(3))
 	switch rng.IntN(10) {
 	case 0:
-		return envelope(revised.DeleteRange{Span: revised.Span{Key: key, End: "ax7"}, Previous: true})
+		return envelope(mvcc.DeleteRange{Span: mvcc.Span{Key: key, End: "ax7"}, Previous: true})
 	case 1:
-		return envelope(revised.Compact{Revision: int64(rng.IntN(1 + age/2))})
+		return envelope(mvcc.Compact{Revision: int64(rng.IntN(1 + age/2))})
 	case 2:
-		return envelope(revised.Grant{ID: lease, TTL: 5})
+		return envelope(mvcc.Grant{ID: lease, TTL: 5})
 	case 3:
-		return envelope(revised.Revoke{ID: lease})
+		return envelope(mvcc.Revoke{ID: lease})
 	case 4:
-		ballot := keeper.BallotBytes(core.Ballot{Round: uint64(rng.IntN(age + 1))})
-		return command.Revised{Request: revised.Encode(revised.Tick{Clock: int64(age)}), Ballot: ballot}
+		ballot := lessor.BallotBytes(core.Ballot{Round: uint64(rng.IntN(age + 1))})
+		return command.Revised{Request: mvcc.Encode(mvcc.Tick{Clock: int64(age)}), Ballot: ballot}
 	default:
-		return envelope(revised.Put{Key: key, Value: make([]byte, rng.IntN(5)*rng.IntN(2)*500), Lease: lease * int64(rng.IntN(2))})
+		return envelope(mvcc.Put{Key: key, Value: make([]byte, rng.IntN(5)*rng.IntN(2)*500), Lease: lease * int64(rng.IntN(2))})
 	}
 }
 
@@ -79,7 +79,7 @@ func randomRevised(rng *rand.Rand, age int) command.Update {
 type revisedMilestone struct {
 	enabled bool
 	totals  tree.Totals
-	leases  [3]revised.Lease
+	leases  [3]mvcc.Lease
 }
 
 func revisedMilestoneOf(t *testing.T, s *Store, v *View) (m revisedMilestone) {
@@ -95,9 +95,9 @@ func revisedMilestoneOf(t *testing.T, s *Store, v *View) (m revisedMilestone) {
 	require.EqualValues(t, m.totals.Keys, r.Count("", "\xff"))
 	s.keeper.Observe(1)
 	for i := range m.leases {
-		m.leases[i], _ = revised.ReadLease(r, int64(i+1))
-		status, _ := s.keeper.Answer(1, keeper.TimeToLive{ID: int64(i + 1)})
-		require.Equal(t, m.leases[i], status.(keeper.LeaseStatus).Lease)
+		m.leases[i], _ = mvcc.ReadLease(r, int64(i+1))
+		status, _ := s.keeper.Answer(1, lessor.TimeToLive{ID: int64(i + 1)})
+		require.Equal(t, m.leases[i], status.(lessor.LeaseStatus).Lease)
 	}
 	require.NoError(t, r.Err())
 	return m
@@ -152,7 +152,7 @@ func TestSecondMap_ReadsAndCountsLikeAMap(t *testing.T) {
 
 func TestFeature_IsOffUntilEnabledAndKeepsTheKeySpacesApart(t *testing.T) {
 	eachKind(t, func(t *testing.T, create func(Options) *Store) {
-		s, put := create(Options{}), envelope(revised.Put{Key: "k", Value: []byte("v")})
+		s, put := create(Options{}), envelope(mvcc.Put{Key: "k", Value: []byte("v")})
 		require.Equal(t, command.CodeNotSupported, codeAfter(s, put))
 		require.Equal(t, command.CodeBadInput, codeAfter(s, command.EnableFeature{Name: "other"}))
 		before := view(s)
@@ -167,7 +167,7 @@ func TestFeature_IsOffUntilEnabledAndKeepsTheKeySpacesApart(t *testing.T) {
 		require.Zero(t, keyCount(view(s)))
 		require.Equal(t, s.Applied(), s.History().Through)
 		applyValue(s, updatesValue(command.DeletePrefix{}))
-		require.Len(t, revised.Query(view(s).Revised(), revised.Range{Span: revised.Span{Key: "k"}}, 1000).Entries, 1)
+		require.Len(t, mvcc.Query(view(s).Revised(), mvcc.Range{Span: mvcc.Span{Key: "k"}}, 1000).Entries, 1)
 		settle(s)
 		require.NoError(t, s.Reset("odd"))
 		require.Nil(t, view(s).Revised())
@@ -178,15 +178,15 @@ func TestFeature_IsOffUntilEnabledAndKeepsTheKeySpacesApart(t *testing.T) {
 func TestAdmit_LetsNoClientSpeakForTheMaster(t *testing.T) {
 	s := New(Options{})
 	for _, u := range []command.Update{
-		envelope(revised.Expire{}), envelope(revised.Renewed{}), envelope(revised.Tick{}), envelope(revised.Grant{Clock: 1}),
-		command.UpdateAs{User: "u", Update: command.Revised{Request: revised.Encode(revised.Put{Key: "k"}), Ballot: "\xff"}},
+		envelope(mvcc.Expire{}), envelope(mvcc.Renewed{}), envelope(mvcc.Tick{}), envelope(mvcc.Grant{Clock: 1}),
+		command.UpdateAs{User: "u", Update: command.Revised{Request: mvcc.Encode(mvcc.Put{Key: "k"}), Ballot: "\xff"}},
 		command.Revised{Request: []byte("junk")}, command.EnableFeature{Name: "other"},
 	} {
 		require.Error(t, s.Admit(command.Encode(u)), "%+v", u)
 	}
-	require.NoError(t, s.Admit(command.Encode(envelope(revised.Grant{TTL: 5}))))
-	require.True(t, s.Grows(command.Encode(command.UpdateAs{User: "u", Update: envelope(revised.Put{Key: "k"})})))
-	require.False(t, s.Grows(command.Encode(envelope(revised.Compact{Revision: 2}))))
+	require.NoError(t, s.Admit(command.Encode(envelope(mvcc.Grant{TTL: 5}))))
+	require.True(t, s.Grows(command.Encode(command.UpdateAs{User: "u", Update: envelope(mvcc.Put{Key: "k"})})))
+	require.False(t, s.Grows(command.Encode(envelope(mvcc.Compact{Revision: 2}))))
 }
 
 func TestRevised_ObeysTheRolesOnPrefixes(t *testing.T) {
@@ -197,26 +197,26 @@ func TestRevised_ObeysTheRolesOnPrefixes(t *testing.T) {
 		as("root", command.GrantRole{User: "ann", Grant: command.Grant{Role: command.RoleRead, Prefix: "r/"}})))
 	require.Equal(t, command.CodeDenied, codeAfter(s, as("ann", enableRevisions)))
 	require.Nil(t, view(s).Revised())
-	applyValue(s, updatesValue(as("root", enableRevisions), as("root", envelope(revised.Grant{ID: 1})), as("root", envelope(revised.Put{Key: "r/x", Lease: 1}))))
+	applyValue(s, updatesValue(as("root", enableRevisions), as("root", envelope(mvcc.Grant{ID: 1})), as("root", envelope(mvcc.Put{Key: "r/x", Lease: 1}))))
 	for _, c := range []struct {
 		user    string
-		request revised.Request
+		request mvcc.Request
 		allowed bool
 	}{
-		{"ann", revised.Put{Key: "w/x"}, true},
-		{"ann", revised.Put{Key: "r/x"}, false},
-		{"ann", revised.DeleteRange{Span: revised.Span{Key: "w/", End: "w0"}}, true},
-		{"ann", revised.DeleteRange{Span: revised.Span{Key: "w/", End: "w0\x00"}}, false},
-		{"ann", revised.DeleteRange{Span: revised.Span{Key: "w/", End: revised.NoEnd}}, false},
-		{"ann", revised.DeleteRange{Span: revised.Span{Key: "r/", End: "r0"}}, false},
-		{"ann", revised.Range{Span: revised.Span{Key: "r/", End: "r0"}}, true},
-		{"ann", revised.Txn{If: []revised.Compare{{Span: revised.Span{Key: "x"}, Field: revised.FieldVersion}}}, false},
-		{"ann", revised.Txn{Else: []revised.Request{revised.Put{Key: "r/x"}}}, false},
-		{"ann", revised.Revoke{ID: 1}, false},
-		{"ann", revised.Compact{Revision: 2}, false},
-		{"ann", revised.Grant{}, true},
-		{"eve", revised.Grant{}, false},
-		{"root", revised.Compact{Revision: 2}, true},
+		{"ann", mvcc.Put{Key: "w/x"}, true},
+		{"ann", mvcc.Put{Key: "r/x"}, false},
+		{"ann", mvcc.DeleteRange{Span: mvcc.Span{Key: "w/", End: "w0"}}, true},
+		{"ann", mvcc.DeleteRange{Span: mvcc.Span{Key: "w/", End: "w0\x00"}}, false},
+		{"ann", mvcc.DeleteRange{Span: mvcc.Span{Key: "w/", End: mvcc.NoEnd}}, false},
+		{"ann", mvcc.DeleteRange{Span: mvcc.Span{Key: "r/", End: "r0"}}, false},
+		{"ann", mvcc.Range{Span: mvcc.Span{Key: "r/", End: "r0"}}, true},
+		{"ann", mvcc.Txn{If: []mvcc.Compare{{Span: mvcc.Span{Key: "x"}, Field: mvcc.FieldVersion}}}, false},
+		{"ann", mvcc.Txn{Else: []mvcc.Request{mvcc.Put{Key: "r/x"}}}, false},
+		{"ann", mvcc.Revoke{ID: 1}, false},
+		{"ann", mvcc.Compact{Revision: 2}, false},
+		{"ann", mvcc.Grant{}, true},
+		{"eve", mvcc.Grant{}, false},
+		{"root", mvcc.Compact{Revision: 2}, true},
 	} {
 		require.Equal(t, c.allowed, view(s).CheckRevised(c.user, c.request) == nil, "%+v", c)
 		require.Equal(t, map[bool]command.Code{false: command.CodeDenied}[c.allowed], codeAfter(s, as(c.user, envelope(c.request))), "%+v", c)
@@ -226,26 +226,26 @@ func TestRevised_ObeysTheRolesOnPrefixes(t *testing.T) {
 // An Expire that only its master had accepted may be chosen behind the barriers of later ones.
 func TestRevised_AnEarlierMastersUpdateIsVoid(t *testing.T) {
 	s := New(Options{})
-	applyValue(s, updatesValue(enableRevisions, envelope(revised.Grant{ID: 1})))
+	applyValue(s, updatesValue(enableRevisions, envelope(mvcc.Grant{ID: 1})))
 	earlier, later := core.Ballot{Round: 255, Member: 3}, core.Ballot{Round: 256, Member: 1}
 	expire := func(b core.Ballot) command.Update {
-		return command.Revised{Request: revised.Encode(revised.Expire{Leases: []revised.LeaseRef{{ID: 1, Serial: 1}}}), Ballot: keeper.BallotBytes(b)}
+		return command.Revised{Request: mvcc.Encode(mvcc.Expire{Leases: []mvcc.LeaseRef{{ID: 1, Serial: 1}}}), Ballot: lessor.BallotBytes(b)}
 	}
 	applyValue(s, core.BarrierValue(later))
 	applyValue(s, core.BarrierValue(earlier)) // it may be late as well
 	require.Equal(t, command.CodeNotMaster, codeAfter(s, expire(earlier)))
-	_, err := revised.ReadLease(view(s).Revised(), 1)
+	_, err := mvcc.ReadLease(view(s).Revised(), 1)
 	require.NoError(t, err)
 	require.Equal(t, command.CodeOK, codeAfter(s, expire(later)))
-	_, err = revised.ReadLease(view(s).Revised(), 1)
-	require.ErrorIs(t, err, revised.ErrLeaseNotFound)
+	_, err = mvcc.ReadLease(view(s).Revised(), 1)
+	require.ErrorIs(t, err, mvcc.ErrLeaseNotFound)
 }
 
 // Limit: what the updates of etcd's clients in one batch write, and return
 func TestRevised_OneInstanceHasBoundedWritesAndResults(t *testing.T) {
 	s := New(Options{})
-	applyValue(s, updatesValue(enableRevisions, envelope(revised.Put{Key: "k", Value: make([]byte, revised.MaxValueBytes)})))
-	again := envelope(revised.Put{Key: "k", IgnoreValue: true, Previous: true})
+	applyValue(s, updatesValue(enableRevisions, envelope(mvcc.Put{Key: "k", Value: make([]byte, mvcc.MaxValueBytes)})))
+	again := envelope(mvcc.Put{Key: "k", IgnoreValue: true, Previous: true})
 	counts := map[command.Code]int{}
 	for _, result := range applyValue(s, updatesValue(slices.Repeat([]command.Update{again}, 100)...)) {
 		counts[ResultOf(result).Code]++
@@ -257,7 +257,7 @@ func TestRevised_OneInstanceHasBoundedWritesAndResults(t *testing.T) {
 func putMany(s *Store, round, size int) {
 	var puts []command.Update
 	for i := range 400 {
-		puts = append(puts, envelope(revised.Put{Key: fmt.Sprintf("%04d%d", i, round), Value: make([]byte, size)}))
+		puts = append(puts, envelope(mvcc.Put{Key: fmt.Sprintf("%04d%d", i, round), Value: make([]byte, size)}))
 	}
 	applyValue(s, updatesValue(puts...))
 }
@@ -281,13 +281,13 @@ func TestNeed_BoundsWhatTheSecondMapAdds(t *testing.T) {
 func TestRevised_DamageIsNeverServedOrBuiltOn(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := rarelyFrozen(d)
-	applyValue(s, updatesValue(envelope(revised.Grant{ID: 1})))
+	applyValue(s, updatesValue(envelope(mvcc.Grant{ID: 1})))
 	putMany(s, 0, 100)
 	for s.Freeze() {
 		settle(s)
 	}
-	all := revised.Span{Key: "0", End: "1"}
-	want, pages := revised.Query(view(s).Revised(), revised.Range{Span: all}, 1<<20), s.Stats().Tree.Pages
+	all := mvcc.Span{Key: "0", End: "1"}
+	want, pages := mvcc.Query(view(s).Revised(), mvcc.Range{Span: all}, 1<<20), s.Stats().Tree.Pages
 	refused, stopped := 0, 0
 	for page := range int64(pages) {
 		damaged := d.Clone()
@@ -298,13 +298,13 @@ func TestRevised_DamageIsNeverServedOrBuiltOn(t *testing.T) {
 			refused++
 			continue
 		}
-		got := revised.Query(view(s).Revised(), revised.Range{Span: all}, 1<<20)
-		_, err = s.Apply(s.Applied()+1, updatesValue(envelope(revised.DeleteRange{Span: all})), false)
+		got := mvcc.Query(view(s).Revised(), mvcc.Range{Span: all}, 1<<20)
+		_, err = s.Apply(s.Applied()+1, updatesValue(envelope(mvcc.DeleteRange{Span: all})), false)
 		if got.Refusal == 0 {
 			require.Equal(t, want, got)
 			continue
 		}
-		require.Equal(t, revised.ErrUnreadable, got.Refusal)
+		require.Equal(t, mvcc.ErrUnreadable, got.Refusal)
 		require.ErrorIs(t, err, tree.ErrDamaged, "page %d", page)
 		require.EqualValues(t, 2, s.Stats().FailedReads)
 		stopped++
@@ -338,8 +338,8 @@ func TestImport_RefusesASnapshotWithoutAllOfTheSecondTree(t *testing.T) {
 }
 
 func TestRevised_AnExpireSparesALaterLeaseWithTheSameID(t *testing.T) {
-	s, grant := rarelyFrozen(simdisk.NewMem(0)), envelope(revised.Grant{ID: 1})
-	late := envelope(revised.Expire{Leases: []revised.LeaseRef{{ID: 1, Serial: 1}}})
-	applyValue(s, updatesValue(grant, envelope(revised.Revoke{ID: 1}), grant, late))
-	require.Equal(t, command.CodeOK, codeAfter(s, envelope(revised.Put{Key: "k", Lease: 1})))
+	s, grant := rarelyFrozen(simdisk.NewMem(0)), envelope(mvcc.Grant{ID: 1})
+	late := envelope(mvcc.Expire{Leases: []mvcc.LeaseRef{{ID: 1, Serial: 1}}})
+	applyValue(s, updatesValue(grant, envelope(mvcc.Revoke{ID: 1}), grant, late))
+	require.Equal(t, command.CodeOK, codeAfter(s, envelope(mvcc.Put{Key: "k", Lease: 1})))
 }

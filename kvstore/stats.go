@@ -4,8 +4,8 @@ import (
 	"math"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/kvstore/access"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -26,7 +26,7 @@ type Stats struct {
 	Content        Digest        // content digest of these
 	ContentDigests []core.Digest // content digests of the last freeze points, ascending
 
-	Revised revised.Counters // zero while the feature is off
+	Revised mvcc.Counters // zero while the feature is off
 }
 
 // Bytes estimates how many bytes a scan of the whole store reads.
@@ -112,7 +112,7 @@ func (s *Store) mutableSpace(have int64) int64 {
 
 // checkpointSpace bounds what the checkpoint of a policy and of memtables, to which size bytes were written,
 // adds to a file of have bytes. A memtable may be nil.
-func checkpointSpace(have int64, size uint64, policy *access.Policy, memtables ...*memtable) int64 {
+func checkpointSpace(have int64, size uint64, policy *auth.Policy, memtables ...*memtable) int64 {
 	var entries, apart int64
 	for _, m := range memtables {
 		if m != nil {

@@ -9,10 +9,10 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
-	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/history"
-	"github.com/openvstorage/arakoon-go/kvstore/keeper"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -47,7 +47,7 @@ type Options struct {
 	// HistoryBytes bounds the changes that are kept for watchers; 0: DefaultHistoryBytes.
 	HistoryBytes int
 	// Revisions says how much history of the revised key space this node keeps as master.
-	Revisions keeper.Retention
+	Revisions lessor.Retention
 
 	Limits    command.Limits // zero: command.DefaultLimits
 	Functions command.Functions
@@ -81,8 +81,8 @@ func (o *Options) tree() tree.Options {
 type Store struct {
 	opts          Options
 	base          atomicBase // what the apply job and the owner share
-	changes       *history.Recorder
-	keeper        *keeper.Keeper
+	changes       *changefeed.Recorder
+	keeper        *lessor.Keeper
 	functionNames []string
 
 	// These fields belong to the apply job.
@@ -92,7 +92,7 @@ type Store struct {
 	revised      *revisedSpace // nil while the feature is off
 	counters     counters
 	setting      atomic.Pointer[[]byte]
-	policy       atomic.Pointer[access.Policy]
+	policy       atomic.Pointer[auth.Policy]
 	chainDigests []core.Digest // not yet collected by the owner
 	applyErr     error         // once set, every Apply fails with it
 	spaceLow     bool          // the disk lacks space for two checkpoints of the mutable memtable
@@ -131,7 +131,7 @@ func New(opts Options) *Store {
 }
 
 func newStore(opts Options) *Store {
-	s := &Store{opts: opts, chain: newChainHasher(), changes: history.NewRecorder(opts.HistoryBytes), keeper: keeper.New(opts.Revisions)}
+	s := &Store{opts: opts, chain: newChainHasher(), changes: changefeed.NewRecorder(opts.HistoryBytes), keeper: lessor.New(opts.Revisions)}
 	s.txn.calls.functions, s.functionNames = opts.Functions, opts.Functions.Names()
 	s.txn.mutable = newMutableMemtable(s.changes)
 	s.base.p.Store(&base{})
@@ -169,7 +169,7 @@ func (s *Store) load(t *tree.Tree) error {
 	if err != nil {
 		return err
 	}
-	policy, err := access.Decode(t.Meta().Extra)
+	policy, err := auth.Decode(t.Meta().Extra)
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -31,8 +31,8 @@ type txn struct {
 type outcome struct {
 	command.Result
 	value   tree.Value
-	some    bool            // there is a value
-	revised *revised.Result // the whole result of a revised update; Result sums it up
+	some    bool         // there is a value
+	revised *mvcc.Result // the whole result of a revised update; Result sums it up
 	// textUnchained keeps Message out of the apply chain, so that builds may word it differently.
 	textUnchained bool
 }

@@ -3,18 +3,18 @@ package kvstore
 import (
 	"errors"
 
-	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
 // Policy returns the users and their roles after the last update that was applied; nil if there
 // are none. Any goroutine may ask. A store that lags, or is empty after a Reset, has the policy of
 // its own instance, which may be open when the cluster no longer is.
-func (s *Store) Policy() *access.Policy { return s.policy.Load() }
+func (s *Store) Policy() *auth.Policy { return s.policy.Load() }
 
 // Policy returns the users and their roles after the view's instance; nil if there are none.
 // Query and QueryWithin obey it, the other methods read whatever they are asked for.
-func (v *View) Policy() *access.Policy { return v.policy }
+func (v *View) Policy() *auth.Policy { return v.policy }
 
 // executeAs executes an update if the policy allows it to the caller. The check is made here, in
 // the order of the log, so no update gets past the revocation of its role.

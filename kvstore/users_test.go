@@ -11,7 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
-	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/model"
@@ -40,7 +40,7 @@ func lockedStore(t *testing.T, d *simdisk.Mem) *Store {
 	addUsers(t, s)
 	for i := 0; applyAs(s, "root", command.AddUser{Name: fmt.Sprintf("%0128d", i)}) == command.CodeOK; i++ {
 	}
-	require.Greater(t, s.Policy().Size(), access.MaxBytes-200)
+	require.Greater(t, s.Policy().Size(), auth.MaxBytes-200)
 	applyValue(s, core.CheckpointValue(1))
 	settle(s)
 	return s

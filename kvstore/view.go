@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
@@ -23,7 +23,7 @@ type View struct {
 	base        *base
 	applied     core.Instance
 	chain       Chain
-	policy      *access.Policy
+	policy      *auth.Policy
 	refs        atomic.Int64
 	failedReads *atomic.Uint64 // reads that met an error, of all views of the store
 }

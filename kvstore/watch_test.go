@@ -10,25 +10,25 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/history"
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
 // watched is a store with one watcher, and that watcher's client.
 type watched struct {
 	*Store
-	index        history.Index
-	subscription *history.Subscription
-	cursor       *history.Watcher
+	index        changefeed.Index
+	subscription *changefeed.Subscription
+	cursor       *changefeed.Watcher
 	receiver     *watch.Receiver
 }
 
-func (w *watched) View() (history.View, error) { return view(w.Store), nil }
-func (w *watched) Reserve(int) bool            { return true }
+func (w *watched) View() (changefeed.View, error) { return view(w.Store), nil }
+func (w *watched) Reserve(int) bool               { return true }
 
 func watchStore(s *Store, prefix string) *watched {
-	w := &watched{Store: s, cursor: history.NewWatcher(prefix, watch.Place{}, ownIncarnation), receiver: watch.NewReceiver(watch.Place{})}
+	w := &watched{Store: s, cursor: changefeed.NewWatcher(prefix, watch.Place{}, ownIncarnation), receiver: watch.NewReceiver(watch.Place{})}
 	w.subscription = w.index.Subscribe(prefix, func() {})
 	return w
 }

@@ -7,21 +7,21 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/kvstore/access"
-	"github.com/openvstorage/arakoon-go/kvstore/history"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/machine"
+	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
-	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
-// Server implements service.Backend and admin.Backend with the methods of this file, of orders.go
+// Server implements native.Backend and admin.Backend with the methods of this file, of orders.go
 // and of backup.go. Any goroutine may call them.
 
 // Submit hands over a connection's calls, all or none of them: ErrBusy when too
 // many wait.
-func (s *Server) Submit(calls []*service.Call) error { return s.mail.putCalls(calls) }
+func (s *Server) Submit(calls []*native.Call) error { return s.mail.putCalls(calls) }
 
 // Admit says whether an update may ever be executed, on the session's goroutine.
 func (s *Server) Admit(update []byte) error { return s.replica.Admit(update) }
@@ -30,10 +30,10 @@ func (s *Server) Admit(update []byte) error { return s.replica.Admit(update) }
 func (s *Server) Reads() *replica.ReadView { return s.replica.Reads() }
 
 // History returns what the newest instances have changed.
-func (s *Server) History() *history.History { return s.store.History() }
+func (s *Server) History() *changefeed.History { return s.store.History() }
 
 // Clock is the node's clock, as the core's lease ends mean it.
-func (s *Server) Clock() core.Time { return machine.BootClock() }
+func (s *Server) Clock() core.Time { return sys.BootClock() }
 
 // Status is the newest published status, at most statusEvery old in a busy node.
 func (s *Server) Status() replica.Status { return *s.loop.published.Load() }
@@ -42,7 +42,7 @@ func (s *Server) Status() replica.Status { return *s.loop.published.Load() }
 func (s *Server) Version() byte { return s.loop.published.Load().Protocol.Version }
 
 // Policy returns the users and roles after the last instance that this node has applied.
-func (s *Server) Policy() *access.Policy { return s.store.Policy() }
+func (s *Server) Policy() *auth.Policy { return s.store.Policy() }
 
 // PolicyPending reports whether a node with TLS still catches up after its start. Its policy may be from
 // before there were users meanwhile.

@@ -15,7 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
-	"github.com/openvstorage/arakoon-go/realnet/service"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
 // Backup writes a checkpoint, copies it to a compact and verified store file, and returns that file
@@ -60,7 +60,7 @@ func (s *Server) exportStore(cancel <-chan struct{}) (e core.Export, size int64,
 	select {
 	case err = <-written:
 	case <-cancel:
-		err = service.ErrStopped
+		err = native.ErrStopped
 	}
 	if err != nil {
 		return nil, 0, err
@@ -198,7 +198,7 @@ func (b *backups) begin(cancel <-chan struct{}, wait time.Duration) error {
 	case <-late.C:
 		return errManyBackups
 	case <-cancel:
-		return service.ErrStopped
+		return native.ErrStopped
 	}
 }
 

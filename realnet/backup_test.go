@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
-	"github.com/openvstorage/arakoon-go/realnet/service"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -22,7 +22,7 @@ func TestBackups_TakeTurns(t *testing.T) {
 	require.ErrorIs(t, b.begin(nil, time.Millisecond), errManyBackups)
 	gone := make(chan struct{})
 	close(gone)
-	require.ErrorIs(t, b.begin(gone, nettest.Patience), service.ErrStopped, "a client that has gone doesn't wait")
+	require.ErrorIs(t, b.begin(gone, nettest.Patience), native.ErrStopped, "a client that has gone doesn't wait")
 	next := make(chan error)
 	go func() { next <- b.begin(nil, nettest.Patience) }()
 	b.end()

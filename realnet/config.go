@@ -13,10 +13,10 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet/front"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/handshake"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
 
 // Config is everything that a Server needs to know. Start copies what it keeps.
@@ -87,7 +87,7 @@ type Config struct {
 
 	// Etcd serves etcd's API on the node's EtcdPort; a node with such a port needs it. Quiet watchers there
 	// that ask for it hear of the progress once per EtcdProgressPeriod; 0: every 5 s.
-	Etcd               front.Start
+	Etcd               backend.Start
 	EtcdProgressPeriod time.Duration
 
 	TLS       TLS

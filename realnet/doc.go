@@ -19,7 +19,7 @@
 //
 // # The way of a write
 //
-//	realnet/service   handleUpdate, or queueUpdate           from the socket to the mailbox
+//	realnet/native   handleUpdate, or queueUpdate           from the socket to the mailbox
 //	realnet           passInputs                             from the mailbox to the Replica
 //	core/replica      Submit, propose                        many updates become one value
 //	core              onPropose                              a record for the log, Accept for the peers
@@ -27,7 +27,7 @@
 //	core              onDurable, onAccepted, advanceCommit   a quorum has it: it is chosen
 //	kvstore           Apply                                  executed in memory; a checkpoint comes later
 //	core/replica      finishApply                            published to readers, then answered
-//	realnet/service   DeliverAnswers, or writeLoop           back to the socket
+//	realnet/native   DeliverAnswers, or writeLoop           back to the socket
 //
 // # Goroutines
 //

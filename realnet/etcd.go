@@ -6,7 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/realnet/front"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
@@ -16,7 +16,7 @@ func (s *Server) startEtcd(listeners []net.Listener) {
 		return
 	}
 	c := &s.cfg
-	s.etcd = c.Etcd(front.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, ProgressPeriod: c.EtcdProgressPeriod,
+	s.etcd = c.Etcd(backend.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, ProgressPeriod: c.EtcdProgressPeriod,
 		Encrypted: c.TLS.Service, Dialer: s.protection.clientDialer(), Slots: s.service.Admission(), Limits: c.Limits, Log: c.Log}, s, listeners)
 	s.loop.flushed = func() {
 		s.service.Published()
@@ -25,30 +25,30 @@ func (s *Server) startEtcd(listeners []net.Listener) {
 }
 
 // etcdStats returns how the admin port gets the figures of the port, once that has started; nil without one.
-func (s *Server) etcdStats(listeners []net.Listener) func() front.Stats {
+func (s *Server) etcdStats(listeners []net.Listener) func() backend.Stats {
 	if len(listeners) == 0 {
 		return nil
 	}
-	return func() front.Stats { return s.etcd.Stats() }
+	return func() backend.Stats { return s.etcd.Stats() }
 }
 
-// Ask implements front.Node.
+// Ask implements backend.Node.
 func (s *Server) Ask(give func(r *replica.Replica, now core.Time, tag any), done func(replica.Answer)) error {
 	return s.mail.putTask(func(r *replica.Replica, now core.Time) { give(r, now, done) })
 }
 
-// StoreStats implements front.Node.
+// StoreStats implements backend.Node.
 func (s *Server) StoreStats() *kvstore.Stats { return &s.loop.sample.Load().Store }
 
-// FrontMembers implements front.Node. The log doesn't know the ports for etcd's clients, so a member that
+// FrontMembers implements backend.Node. The log doesn't know the ports for etcd's clients, so a member that
 // this node's file lacks is taken to have the same port number as this node.
-func (s *Server) FrontMembers() (all []front.Member) {
+func (s *Server) FrontMembers() (all []backend.Member) {
 	for _, m := range s.admin.Membership().Members {
 		at, port := peer.Node{IPs: m.IPs}, s.cfg.Nodes[s.cfg.self()].EtcdPort
 		if n := s.cfg.Nodes.Find(m.Name); n != nil {
 			port = n.EtcdPort
 		}
-		member := front.Member{Name: m.Name, Voter: m.Voter, Messaging: at.Addresses(m.MessagingPort)}
+		member := backend.Member{Name: m.Name, Voter: m.Voter, Messaging: at.Addresses(m.MessagingPort)}
 		if port != 0 && !m.Witness {
 			member.Front = at.Addresses(port)
 		}

@@ -12,8 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
-	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
 // HeadFile is the name of the copy of a checkpoint that a collapse leaves in Config.HeadDir, where
@@ -42,7 +42,7 @@ func (s *Server) WriteHead(cancel <-chan struct{}, progress func(part float64)) 
 	case s.headTurn <- struct{}{}:
 		defer func() { <-s.headTurn }()
 	case <-cancel:
-		return service.ErrStopped
+		return native.ErrStopped
 	}
 	err := s.writeHead(cancel, progress)
 	if errors.Is(err, errNoSpace) || errors.Is(err, disk.ErrFull) {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/service"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
 // A node that needs longer than behindAfter to apply what it has heard of is behind; it has caught up
@@ -40,7 +40,7 @@ func (g *firstGoal) reached(st *replica.Status) bool {
 }
 
 func (p *lagTracker) observe(now core.Time, st *replica.Status) {
-	if st.Master == "" && !service.AwaitsReelection(st) {
+	if st.Master == "" && !native.AwaitsReelection(st) {
 		*p = lagTracker{behind: true} // until it has shown otherwise
 		return
 	}

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/openvstorage/arakoon-go/realnet/machine"
-	"github.com/openvstorage/arakoon-go/realnet/poller"
+	"github.com/openvstorage/arakoon-go/realnet/internal/epoll"
+	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 )
 
 // listeners are the open ports of a node.
@@ -36,7 +36,7 @@ func (s *Server) listen() (*listeners, error) {
 			continue
 		}
 		for _, addr := range port.addrs {
-			l, err := machine.ListenOn(addr, port.what, s.cfg.Log, machine.PortWait)
+			l, err := sys.ListenOn(addr, port.what, s.cfg.Log, sys.PortWait)
 			if err != nil {
 				ls.close()
 				return nil, fmt.Errorf("%s port of node %s: %w", port.what, n.Name, err)
@@ -45,7 +45,7 @@ func (s *Server) listen() (*listeners, error) {
 		}
 	}
 	for i, l := range ls.client {
-		ls.client[i] = poller.Listen(l)
+		ls.client[i] = epoll.Listen(l)
 	}
 	return ls, nil
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
-	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
 // statusEvery is how old a published status may get while the loop is busy.
@@ -170,7 +170,7 @@ func deliverAnswers(answers []replica.Answer) {
 			callback(answers[i])
 		}
 	}
-	service.DeliverAnswers(answers)
+	native.DeliverAnswers(answers)
 }
 
 // setPeers gives the transport a new table of seats.

@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/realnet/machine"
+	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
@@ -49,10 +49,10 @@ func TestLoop_ReadsTheClockAfterTheDrain(t *testing.T) {
 			waiting += len(l.mail.in.tasks)
 			l.mail.mu.Unlock()
 		}
-		return machine.BootClock()
+		return sys.BootClock()
 	})
 	var sampled core.Time
-	put := machine.BootClock()
+	put := sys.BootClock()
 	require.NoError(t, l.mail.putTask(func(_ *replica.Replica, now core.Time) {
 		sampled = now
 		l.mail.stop()
@@ -64,7 +64,7 @@ func TestLoop_ReadsTheClockAfterTheDrain(t *testing.T) {
 }
 
 func TestLoop_TurnsByItselfAndPublishes(t *testing.T) {
-	l := loneLoop(t, machine.BootClock)
+	l := loneLoop(t, sys.BootClock)
 	require.False(t, l.published.Load().Serving)
 	done := make(chan error)
 	go func() { done <- l.run() }()

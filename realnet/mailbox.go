@@ -6,7 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/service"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
 // inputs is what one drain of the mailbox takes out.
@@ -15,7 +15,7 @@ type inputs struct {
 	messages []core.Envelope
 	senders  []string                            // senders[i] is the name of the node that sent messages[i]
 	tasks    []func(*replica.Replica, core.Time) // to run on the loop's goroutine
-	calls    []*service.Call
+	calls    []*native.Call
 	stop     bool
 }
 
@@ -61,7 +61,7 @@ func (m *mailbox) signal() {
 }
 
 // putCalls queues all of a connection's calls, or none.
-func (m *mailbox) putCalls(calls []*service.Call) error {
+func (m *mailbox) putCalls(calls []*native.Call) error {
 	size := 0
 	for _, c := range calls {
 		size += len(c.Update)
@@ -69,7 +69,7 @@ func (m *mailbox) putCalls(calls []*service.Call) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
-		return service.ErrStopped
+		return native.ErrStopped
 	}
 	if len(m.in.calls)+len(calls) > m.maxCalls || m.callBytes+size > m.maxBytes {
 		return replica.ErrBusy
@@ -114,7 +114,7 @@ func (m *mailbox) putTask(f func(*replica.Replica, core.Time)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
-		return service.ErrStopped
+		return native.ErrStopped
 	}
 	if len(m.in.tasks) >= m.maxCalls {
 		return replica.ErrBusy

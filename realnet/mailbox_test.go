@@ -10,13 +10,13 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/service"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
-func callsOf(n, size int) []*service.Call {
-	cs := make([]*service.Call, n)
+func callsOf(n, size int) []*native.Call {
+	cs := make([]*native.Call, n)
 	for i := range cs {
-		cs[i] = &service.Call{Update: make([]byte, size)}
+		cs[i] = &native.Call{Update: make([]byte, size)}
 	}
 	return cs
 }
@@ -89,8 +89,8 @@ func TestMailbox_StopReleasesAndRefusesEverybody(t *testing.T) {
 		synctest.Wait() // it waits for room now
 		m.stop()
 		require.False(t, <-accepted)
-		require.ErrorIs(t, m.putCalls(callsOf(1, 1)), service.ErrStopped)
-		require.ErrorIs(t, m.putTask(nil), service.ErrStopped)
+		require.ErrorIs(t, m.putCalls(callsOf(1, 1)), native.ErrStopped)
+		require.ErrorIs(t, m.putTask(nil), native.ErrStopped)
 		m.putFinished(nil)
 		for round := range 2 { // it stays stopped
 			var in inputs

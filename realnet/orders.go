@@ -7,8 +7,8 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
-	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
 // What operators may order. Each calls done once, on the loop's goroutine, which
@@ -128,7 +128,7 @@ func (s *Server) Await(ctx context.Context, give func(done func(error))) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-s.done:
-		return service.ErrStopped
+		return native.ErrStopped
 	}
 }
 
@@ -142,6 +142,6 @@ func (s *Server) onLoop(cancel <-chan struct{}, f func()) error {
 	case <-done:
 		return nil
 	case <-cancel:
-		return service.ErrStopped
+		return native.ErrStopped
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/realnet/machine"
+	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -27,7 +27,7 @@ func TestPorts_OneThatIsTakenIsTriedAgain(t *testing.T) {
 		}
 		_ = taken.Close() // an error shows in the next line
 	}()
-	l, err := machine.ListenOn(taken.Addr().String(), "client", log, time.Hour)
+	l, err := sys.ListenOn(taken.Addr().String(), "client", log, time.Hour)
 	require.NoError(t, err)
 	require.NoError(t, l.Close())
 	<-ended
@@ -38,7 +38,7 @@ func TestPorts_OneThatIsTakenIsTriedAgain(t *testing.T) {
 func TestPorts_TheErrorNamesTheProcessThatHasThePort(t *testing.T) {
 	taken := nettest.Listen(t, "127.0.0.1:0")
 	defer func() { require.NoError(t, taken.Close()) }()
-	_, err := machine.ListenOn(taken.Addr().String(), "client", slog.New(slog.DiscardHandler), 0)
+	_, err := sys.ListenOn(taken.Addr().String(), "client", slog.New(slog.DiscardHandler), 0)
 	require.True(t, errors.Is(err, syscall.EADDRINUSE), "%v", err)
 	require.Regexp(t, ` by realnet\.test, process \d+$`, err.Error())
 }

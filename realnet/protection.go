@@ -10,9 +10,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
-	"github.com/openvstorage/arakoon-go/realnet/service"
-	"github.com/openvstorage/arakoon-go/realnet/tlsport"
 )
 
 // TLS says how a node encrypts. Without a certificate in Paths everything is clear text; with one, the
@@ -44,7 +44,7 @@ func (c *Config) tlsPorts() int {
 type protection struct {
 	cfg   *Config
 	files *certs.Files // nil: clear text
-	ports map[string]*tlsport.Port
+	ports map[string]*tlslistener.Port
 
 	certificate atomic.Pointer[certificateState] // nil in clear text
 }
@@ -58,7 +58,7 @@ type certificateState struct {
 
 // openProtection reads the node's certificate, if it has one.
 func openProtection(cfg *Config) (*protection, error) {
-	p := &protection{cfg: cfg, ports: map[string]*tlsport.Port{}}
+	p := &protection{cfg: cfg, ports: map[string]*tlslistener.Port{}}
 	if cfg.TLS.Paths.Cert == "" {
 		return p, nil
 	}
@@ -75,22 +75,22 @@ func (p *protection) wrap(ls *listeners) {
 	if p.files == nil {
 		return
 	}
-	t, turns := &p.cfg.TLS, tlsport.NewTurns()
-	wrap := func(sockets []net.Listener, c tlsport.Config) {
+	t, turns := &p.cfg.TLS, tlslistener.NewTurns()
+	wrap := func(sockets []net.Listener, c tlslistener.Config) {
 		c.Node, c.Files, c.Turns, c.Limits, c.Log = p.cfg.Name, p.files, turns, p.cfg.Limits, p.cfg.Log
 		c.Optional = t.Optional && !c.ClearText
-		p.ports[c.Name] = tlsport.New(c)
+		p.ports[c.Name] = tlslistener.New(c)
 		for i, l := range sockets {
 			sockets[i] = p.ports[c.Name].Listen(l)
 		}
 	}
-	wrap(ls.peer, tlsport.Config{Name: "messaging", Protocol: t.Protocol.Modern(), Mutual: true, Refusal: peer.TLSRefusal()})
-	wrap(ls.admin, tlsport.Config{Name: "admin", Protocol: t.Protocol.Modern(), Mutual: t.ValidateAdmin, ClearText: !t.Admin, Refusal: admin.TLSRefusal()})
+	wrap(ls.peer, tlslistener.Config{Name: "messaging", Protocol: t.Protocol.Modern(), Mutual: true, Refusal: peer.TLSRefusal()})
+	wrap(ls.admin, tlslistener.Config{Name: "admin", Protocol: t.Protocol.Modern(), Mutual: t.ValidateAdmin, ClearText: !t.Admin, Refusal: admin.TLSRefusal()})
 	if t.Service {
-		wrap(ls.client, tlsport.Config{Name: "client", Protocol: t.Protocol, Mutual: t.ValidateService, Refusal: service.TLSRefusal()})
+		wrap(ls.client, tlslistener.Config{Name: "client", Protocol: t.Protocol, Mutual: t.ValidateService, Refusal: native.TLSRefusal()})
 	}
 	if t.Service && len(ls.etcd) > 0 {
-		wrap(ls.etcd, tlsport.Config{Name: "etcd", Protocol: t.Protocol.Modern(), Mutual: t.ValidateService, NextProtocols: []string{"h2"}})
+		wrap(ls.etcd, tlslistener.Config{Name: "etcd", Protocol: t.Protocol.Modern(), Mutual: t.ValidateService, NextProtocols: []string{"h2"}})
 	}
 }
 
@@ -192,7 +192,7 @@ func (p *protection) describe(open bool) client.Protection {
 const clearLately = 3 * time.Second
 
 // appendClearText adds a sentence if a port is still used in clear text.
-func appendClearText(list []string, port string, st tlsport.Stats) []string {
+func appendClearText(list []string, port string, st tlslistener.Stats) []string {
 	if st.ClearOpen == 0 && (st.LastClear == nil || time.Since(st.LastClear.Time) > clearLately) {
 		return list
 	}

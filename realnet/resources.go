@@ -5,7 +5,7 @@ import (
 	"os"
 	"runtime/debug"
 
-	"github.com/openvstorage/arakoon-go/realnet/machine"
+	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 )
 
 // memoryOverhead is what a node needs beside the cache of its store, in bytes:
@@ -24,10 +24,10 @@ const outsideHeap = 8
 // that the control group, GOMEMLIMIT and the machine allow. It affects the whole process, so Start
 // doesn't call it. The error says which resource is lacking.
 func FitProcess(c *Config) error {
-	if err := machine.RaiseLimits(); err != nil {
+	if err := sys.RaiseLimits(); err != nil {
 		return err
 	}
-	limit, from := machine.MemoryLimit("/")
+	limit, from := sys.MemoryLimit("/")
 	limit -= limit / outsideHeap
 	if set := debug.SetMemoryLimit(-1); set < limit { // of the environment
 		limit, from = set, "GOMEMLIMIT"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
-	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
 // Whatever a node may take, its cache and all that it lets wait fit in, with room for its
@@ -44,7 +44,7 @@ func TestMemory_TooLittleIsSaidAtTheStart(t *testing.T) {
 
 // Clients may take all of each at once, while a checkpoint is written and the next one fills.
 func TestMemory_HasRoomForAllThatIsBounded(t *testing.T) {
-	require.LessOrEqual(t, 2*kvstore.DefaultCheckpointBytes+service.MaxMemory, memoryOverhead)
+	require.LessOrEqual(t, 2*kvstore.DefaultCheckpointBytes+native.MaxMemory, memoryOverhead)
 }
 
 // Clients that take all file descriptors would end the node: its log needs one for each

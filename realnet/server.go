@@ -19,11 +19,11 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/front"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/machine"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
+	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
-	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
 // Server is one running node.
@@ -35,9 +35,9 @@ type Server struct {
 	mail    *mailbox
 	workers *workers
 	peers   *peer.Transport
-	service *service.Service
+	service *native.Service
 	admin   *admin.Server // listens only if the node has an admin port
-	etcd    front.Port    // nil: the node has no port for etcd's clients
+	etcd    backend.Port  // nil: the node has no port for etcd's clients
 
 	protection *protection
 
@@ -154,7 +154,7 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 		LogCacheBytes:    int64(s.cfg.Limits.Scale(tlog.DefaultCacheBytes)),
 		Limits:           replica.Limits{Bytes: s.cfg.Limits.Scale(replica.MaxQueuedBytes), Log: s.cfg.Limits.Scale(replica.MaxUnwrittenBytes)},
 		CheckpointPeriod: s.cfg.CheckpointPeriod, ReadOnly: s.cfg.ReadOnly, Rand: random,
-	}, s.logDisk, s.store, machine.BootClock())
+	}, s.logDisk, s.store, sys.BootClock())
 	if err != nil {
 		return nil, errors.Join(err, s.store.Close())
 	}
@@ -173,12 +173,12 @@ func random(b []byte) { _, _ = crand.Read(b) }
 
 // start starts the workers, the three ports and the loop.
 func (s *Server) start(ls *listeners) {
-	s.cfg.Log, s.endLog = machine.StartAsyncLog(s.cfg.Log)
+	s.cfg.Log, s.endLog = sys.StartAsyncLog(s.cfg.Log)
 	s.backups = newBackups(s.storeDisk)
 	s.clientAddrs, s.peerAddrs = addrsOf(ls.client), addrsOf(ls.peer)
 	s.protection.wrap(ls)
 	s.workers = startWorkers(s.mail.putFinished)
-	s.loop = newLoop(s.replica, s.mail, s.workers, machine.BootClock, s.cfg.logOf(LogPaxos))
+	s.loop = newLoop(s.replica, s.mail, s.workers, sys.BootClock, s.cfg.logOf(LogPaxos))
 	s.loop.store, s.loop.answer = s.store, deliverAnswers
 	s.startPeers(ls.peer)
 	s.startServices(ls)
@@ -219,7 +219,7 @@ func (s *Server) sendToOnlyPeer(all []core.Envelope) {
 func (s *Server) startServices(ls *listeners) {
 	c := &s.cfg
 	audit := guard.NewAudit(c.Log)
-	s.service = service.New(service.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly,
+	s.service = native.New(native.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly,
 		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
 		MaxValueBytes: c.MaxValueBytes, Reporting: c.Reporting,
 		Singleton: s.singleton, Members: func() client.Membership { return s.admin.Membership() }}, s, ls.client)

@@ -20,10 +20,10 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
-	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
 // trio is a cluster of servers in this process, on loopback.
@@ -193,7 +193,7 @@ func TestServer_DropMasterHandsMastershipOn(t *testing.T) {
 	s := &Server{mail: newMailbox(guard.Limits{})}
 	s.mail.stop()
 	s.HandOver("", func(err error) { done <- err })
-	require.ErrorIs(t, <-done, service.ErrStopped)
+	require.ErrorIs(t, <-done, native.ErrStopped)
 }
 
 // brokenDisk fails every sync once it is told to.

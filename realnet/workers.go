@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/meter"
+	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 )
 
 // workers run a Replica's jobs, each kind on its own goroutine and in order.
 type workers struct {
 	queues  [replica.JobKinds]*jobQueue
-	watches [replica.JobKinds]meter.Stopwatch // how long they take
+	watches [replica.JobKinds]metrics.Stopwatch // how long they take
 	wg      sync.WaitGroup
 	ended   chan struct{} // closed when all of them have
 }

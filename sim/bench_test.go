@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/sim/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
 // What the simulator's speed is told by: five nodes, about a hundred commits per

@@ -5,8 +5,8 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/sim/oracle"
-	"github.com/openvstorage/arakoon-go/sim/rules"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/rules"
 )
 
 // Cases of no-work-left: what a second look at the same instant brings.

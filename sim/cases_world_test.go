@@ -8,12 +8,12 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/model"
-	"github.com/openvstorage/arakoon-go/sim/choice"
-	"github.com/openvstorage/arakoon-go/sim/cluster"
-	"github.com/openvstorage/arakoon-go/sim/config"
-	"github.com/openvstorage/arakoon-go/sim/oracle"
-	"github.com/openvstorage/arakoon-go/sim/rules"
-	"github.com/openvstorage/arakoon-go/sim/workload"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/rules"
+	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
 // What the whole cluster does, and what its clients see: one-lease-holder, linearizable, liveness, answer-in-time, deterministic,

@@ -1,8 +1,8 @@
 package sim
 
 import (
-	"github.com/openvstorage/arakoon-go/sim/cluster"
-	"github.com/openvstorage/arakoon-go/sim/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
 // Repeats is check deterministic: two runs of one seed with the same options are the same,

@@ -1,8 +1,8 @@
 package sim
 
 import (
-	"github.com/openvstorage/arakoon-go/sim/cluster"
-	"github.com/openvstorage/arakoon-go/sim/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
 // Check chosen-entry-kept: a vote for what was chosen never goes. Every chosen instance that a log ever

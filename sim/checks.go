@@ -6,12 +6,12 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/sim/cluster"
-	"github.com/openvstorage/arakoon-go/sim/oracle"
-	"github.com/openvstorage/arakoon-go/sim/revisedclients"
-	"github.com/openvstorage/arakoon-go/sim/rules"
-	"github.com/openvstorage/arakoon-go/sim/trace"
-	"github.com/openvstorage/arakoon-go/sim/watchers"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/mvccclients"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/rules"
+	"github.com/openvstorage/arakoon-go/sim/internal/trace"
+	"github.com/openvstorage/arakoon-go/sim/internal/watchers"
 )
 
 // checks judge a world: each method hears of one kind of thing that happens, and lets all checks
@@ -20,7 +20,7 @@ type checks struct {
 	w *cluster.World
 	*cluster.Truth
 	watchers *watchers.Crowd
-	revised  *revisedclients.Crowd
+	revised  *mvccclients.Crowd
 }
 
 // Started implements cluster.Observer.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/sim/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
 // Runs in which disks lie about syncs all the time: the cluster comes through, and

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/sim/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
 // The control of one-lease-holder: with clocks beyond the declared bound leases overlap, and that

@@ -5,14 +5,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/sim/choice"
-	"github.com/openvstorage/arakoon-go/sim/config"
-	"github.com/openvstorage/arakoon-go/sim/revisedclients"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/mvccclients"
 )
 
 // The first runs that a hunt has for the revised key space come to all that its checks are about.
 func TestRevisedClients_ReachWhatIsChecked(t *testing.T) {
-	var counts revisedclients.Counts
+	var counts mvccclients.Counts
 	var snapshots uint64
 	for k := uint64(1); min(counts.Updates, counts.Queries, counts.FollowerReads, counts.Events, counts.Compacted, counts.FencedWrites, counts.FencedOut, int(snapshots)) == 0; k++ {
 		require.Less(t, k, uint64(30), "all runs together have only %+v and %d snapshots", counts, snapshots)

@@ -1,12 +1,12 @@
 package sim
 
 import (
-	"github.com/openvstorage/arakoon-go/sim/choice"
-	"github.com/openvstorage/arakoon-go/sim/cluster"
-	"github.com/openvstorage/arakoon-go/sim/config"
-	"github.com/openvstorage/arakoon-go/sim/fault"
-	"github.com/openvstorage/arakoon-go/sim/revisedclients"
-	"github.com/openvstorage/arakoon-go/sim/watchers"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/fault"
+	"github.com/openvstorage/arakoon-go/sim/internal/mvccclients"
+	"github.com/openvstorage/arakoon-go/sim/internal/watchers"
 )
 
 // New makes a world at true time 0, with every node about to start for the first
@@ -21,7 +21,7 @@ func New(seed uint64, opts config.Options, d choice.Decider) *cluster.World {
 // NewWorld makes one in which nothing has begun.
 func NewWorld(seed uint64, opts config.Options, d choice.Decider) *cluster.World {
 	return cluster.New(seed, opts, d, &fault.Table, func(w *cluster.World) cluster.Observer {
-		return &checks{w: w, Truth: &w.Truth, watchers: watchers.New(w), revised: revisedclients.New(w)}
+		return &checks{w: w, Truth: &w.Truth, watchers: watchers.New(w), revised: mvccclients.New(w)}
 	})
 }
 

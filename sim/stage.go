@@ -6,12 +6,12 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/sim/choice"
-	"github.com/openvstorage/arakoon-go/sim/cluster"
-	"github.com/openvstorage/arakoon-go/sim/config"
-	"github.com/openvstorage/arakoon-go/sim/simnet"
-	"github.com/openvstorage/arakoon-go/sim/watchers"
-	"github.com/openvstorage/arakoon-go/sim/workload"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
+	"github.com/openvstorage/arakoon-go/sim/internal/watchers"
+	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
 // Stage is a world without chance in which a scenario brings the faults: every

@@ -1,87 +1,23 @@
 // Command arakoon-sim runs the deterministic simulator: one seed, many seeds, a
-// recorded schedule, or the table of planted bugs. See package sim for what a
-// run is; exit codes are 0 (nothing found), 2 (wrong usage), 10 (a safety
-// violation), 11 (a liveness bound exceeded), 12 (a run was not deterministic),
-// 13 (nothing found, but too little was covered to tell), 130 and 143 (interrupted, terminated).
+// recorded schedule, or the table of injected bugs. Package sim describes a run.
+//
+// The exit status is one of:
+//
+//	0         no failure was found
+//	2         incorrect usage
+//	10        a safety property was violated
+//	11        a liveness bound was exceeded
+//	12        a run was not deterministic
+//	13        no failure was found, but coverage was too low for a verdict
+//	130, 143  interrupted, terminated
 package main
 
 import (
-	"errors"
-	"fmt"
-	"io"
 	"os"
-	"strings"
 
-	"github.com/spf13/cobra"
+	"github.com/openvstorage/arakoon-go/sim/cli"
 )
 
-func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
-
-// run executes one command line and returns the exit code.
-func run(args []string, out, errs io.Writer) int {
-	var profile cpuProfile
-	began := false
-	root := newRoot(out, errs, &profile, &began)
-	root.SetArgs(args)
-	err := root.Execute()
-	if err != nil && !began {
-		err = usagef("%s\n  next: arakoon-sim help", strings.TrimSpace(strings.TrimPrefix(err.Error(), errUsage.Error()+": ")))
-	}
-	err = errors.Join(err, profile.stop())
-	var code exitError
-	switch {
-	case err == nil:
-		return 0
-	case errors.As(err, &code):
-		return int(code)
-	case errors.Is(err, errUsage):
-		fmt.Fprintf(errs, "arakoon-sim: %v\n", err)
-		return exitUsage
-	default:
-		fmt.Fprintf(errs, "arakoon-sim: %v\n", err)
-		return exitCodeUnwrapped
-	}
-}
-
-// newRoot is the tree of commands; began is set when the arguments of one were fit.
-func newRoot(out, errs io.Writer, profile *cpuProfile, began *bool) *cobra.Command {
-	root := &cobra.Command{
-		Use:   "arakoon-sim",
-		Short: "Simulate Arakoon clusters under faults, deterministically",
-		Example: `  arakoon-sim run 42 --trace             one run, one line per event
-  arakoon-sim hunt --for 60s             many seeds, until one fails
-  arakoon-sim coverage --seeds 1000      how often what happens
-  arakoon-sim replay ci:42               a run that failed in a hunt of profile ci, once more
-  arakoon-sim shrink 42                  a failure made small enough to read
-  arakoon-sim show 42 --html run.html     what happened, as lines or as a page
-  arakoon-sim power                      power loss at every disk operation
-  arakoon-sim tree                       power loss and flipped bits under the store
-  arakoon-sim explore                    every interleaving of a small cluster of the core
-  arakoon-sim scenarios                  scripted situations`,
-		SilenceUsage:  true,
-		SilenceErrors: true,
-	}
-	root.SetOut(out)
-	root.SetErr(errs)
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usagef("%v", err) })
-	root.PersistentFlags().StringP("output", "o", "plain", "plain or json")
-	root.PersistentFlags().BoolP("verbose", "v", false, "print counters too: faults, marks, medians")
-	root.PersistentFlags().String("plant", "", "switch on planted bugs (comma separated; needs arakoon-sim-planted: make planted)")
-	root.PersistentFlags().String("cpuprofile", "", "write where the CPU time goes to a file, for go tool pprof")
-	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
-		*began = true
-		if f, _ := cmd.Flags().GetString("output"); f != "plain" && f != "json" {
-			return usagef("--output %s: plain or json", f)
-		}
-		names, _ := cmd.Flags().GetString("plant")
-		if err := plantAll(names); err != nil {
-			return err
-		}
-		file, _ := cmd.Flags().GetString("cpuprofile")
-		return profile.start(file)
-	}
-	root.AddCommand(runCommand(), huntCommand(), replayCommand(), powerCommand(), scenariosCommand(), mutantsCommand(), treeCommand(),
-		shrinkCommand(), showCommand(), traceCommand(), coverageCommand(), checksCommand(), workerCommand(),
-		exploreCommand())
-	return root
+func main() {
+	os.Exit(cli.Main())
 }

@@ -2,7 +2,7 @@
 // bytes that carry them, and the client's rules. It needs the standard library only. The node's side is
 // package history.
 //
-//	node: history.Watcher --messages of parts--> Receiver --Batch--> the application, or its Copy
+//	node: changefeed.Watcher --messages of parts--> Receiver --Batch--> the application, or its Copy
 //
 // # Reading order
 //

@@ -2,7 +2,7 @@
 // ever were, and each request spelt out. It never forgets; a compaction only makes it refuse.
 //
 // It shares the vocabulary with package revised, and no logic. It takes requests that have passed
-// revised.Check, are far below the limits, and name the IDs of their leases.
+// mvcc.Check, are far below the limits, and name the IDs of their leases.
 //
 // Reading order: model.go, keys.go, told.go (what a watcher may hear).
 package revisions
@@ -12,28 +12,28 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 // Model is the key space with all its past.
 type Model struct {
-	states []state           // by revision
-	events [][]revised.Event // by revision
+	states []state        // by revision
+	events [][]mvcc.Event // by revision
 	rest
 }
 
 // state is the content at one revision.
-type state map[string]revised.Entry
+type state map[string]mvcc.Entry
 
 // rest is what changes without a revision.
 type rest struct {
 	compacted, clock, grants int64
-	leases                   map[int64]revised.Lease // without their sums
+	leases                   map[int64]mvcc.Lease // without their sums
 }
 
 // New returns the model at revision 1.
 func New() *Model {
-	return &Model{states: []state{{}, {}}, events: [][]revised.Event{nil, nil}, rest: rest{leases: map[int64]revised.Lease{}}}
+	return &Model{states: []state{{}, {}}, events: [][]mvcc.Event{nil, nil}, rest: rest{leases: map[int64]mvcc.Lease{}}}
 }
 
 // Revision returns the newest revision.
@@ -43,18 +43,18 @@ func (m *Model) Revision() int64 { return int64(len(m.states) - 1) }
 func (m *Model) Compacted() int64 { return m.compacted }
 
 // Events returns the events of a revision.
-func (m *Model) Events(revision int64) []revised.Event { return m.events[revision] }
+func (m *Model) Events(revision int64) []mvcc.Event { return m.events[revision] }
 
 // Frozen returns the model as it is now, for queries only.
 func (m *Model) Frozen() *Model { return new(*m) }
 
 // Apply executes an update or answers a query.
-func (m *Model) Apply(request revised.Request) revised.Result {
+func (m *Model) Apply(request mvcc.Request) mvcc.Result {
 	s := &step{before: m, keys: maps.Clone(m.states[m.Revision()]), rest: m.rest}
 	s.leases = maps.Clone(m.leases)
 	result := s.do(request)
 	if s.refusal != 0 {
-		return revised.Result{Refusal: s.refusal, Revision: m.Revision()}
+		return mvcc.Result{Refusal: s.refusal, Revision: m.Revision()}
 	}
 	if m.rest = s.rest; len(s.events) > 0 {
 		m.states, m.events = append(m.states, s.keys), append(m.events, s.events)
@@ -63,7 +63,7 @@ func (m *Model) Apply(request revised.Request) revised.Result {
 }
 
 // Agree reports whether two results are the same. An empty list or value is as good as none.
-func Agree(a, b revised.Result) bool { return Words(a) == Words(b) }
+func Agree(a, b mvcc.Result) bool { return Words(a) == Words(b) }
 
 // Words prints requests, results and events with all their fields.
 func Words(v any) string { return fmt.Sprintf("%T%+v", v, v) }
@@ -72,31 +72,31 @@ func Words(v any) string { return fmt.Sprintf("%T%+v", v, v) }
 type step struct {
 	before  *Model
 	keys    state
-	events  []revised.Event
-	refusal revised.Error
+	events  []mvcc.Event
+	refusal mvcc.Error
 	rest
 }
 
-func (s *step) require(holds bool, otherwise revised.Error) bool {
+func (s *step) require(holds bool, otherwise mvcc.Error) bool {
 	if !holds && s.refusal == 0 {
 		s.refusal = otherwise
 	}
 	return holds
 }
 
-func (s *step) do(request revised.Request) (result revised.Result) {
+func (s *step) do(request mvcc.Request) (result mvcc.Result) {
 	switch r := request.(type) {
-	case revised.Put:
+	case mvcc.Put:
 		result = s.put(r)
-	case revised.DeleteRange:
+	case mvcc.DeleteRange:
 		result = s.deleteRange(r)
-	case revised.Range:
+	case mvcc.Range:
 		result = s.read(r)
-	case revised.Txn:
+	case mvcc.Txn:
 		result = s.txn(r)
-	case revised.Compact:
-		s.require(r.Revision > s.compacted || r.Revision == 0 && s.compacted == 0, revised.ErrCompacted)
-		s.require(r.Revision <= s.before.Revision(), revised.ErrFutureRevision)
+	case mvcc.Compact:
+		s.require(r.Revision > s.compacted || r.Revision == 0 && s.compacted == 0, mvcc.ErrCompacted)
+		s.require(r.Revision <= s.before.Revision(), mvcc.ErrFutureRevision)
 		s.compacted = r.Revision
 	default:
 		result = s.aboutLeases(request)
@@ -107,40 +107,40 @@ func (s *step) do(request revised.Request) (result revised.Result) {
 	return result
 }
 
-func (s *step) aboutLeases(request revised.Request) (result revised.Result) {
+func (s *step) aboutLeases(request mvcc.Request) (result mvcc.Result) {
 	tell := func(id int64) { result.Leases = append(result.Leases, s.lease(id)) }
 	switch r := request.(type) {
-	case revised.Grant:
-		s.require(s.leases[r.ID].ID == 0, revised.ErrLeaseExists)
+	case mvcc.Grant:
+		s.require(s.leases[r.ID].ID == 0, mvcc.ErrLeaseExists)
 		s.grants, s.clock = s.grants+1, max(s.clock, r.Clock)
-		s.leases[r.ID] = revised.Lease{ID: r.ID, Serial: s.grants, TTL: max(r.TTL, revised.MinTTL), GrantedAt: s.clock}
+		s.leases[r.ID] = mvcc.Lease{ID: r.ID, Serial: s.grants, TTL: max(r.TTL, mvcc.MinTTL), GrantedAt: s.clock}
 		tell(r.ID)
-	case revised.Revoke:
+	case mvcc.Revoke:
 		tell(r.ID)
 		s.end(r.ID)
-	case revised.Renewed:
+	case mvcc.Renewed:
 		l := s.leases[r.Lease.ID]
-		s.require(l.Serial == r.Lease.Serial, revised.ErrLeaseNotFound)
+		s.require(l.Serial == r.Lease.Serial, mvcc.ErrLeaseNotFound)
 		l.Renewed = true
 		s.leases[r.Lease.ID] = l
 		tell(r.Lease.ID)
-	case revised.Expire:
+	case mvcc.Expire:
 		for _, ref := range r.Leases {
 			if l, found := s.leases[ref.ID]; found && l.Serial == ref.Serial {
 				tell(ref.ID)
 				s.end(ref.ID)
 			}
 		}
-	case revised.Tick:
+	case mvcc.Tick:
 		s.clock = max(s.clock, r.Clock)
-	case revised.GetLease:
+	case mvcc.GetLease:
 		tell(r.ID)
 		for _, e := range s.on(r.ID) {
 			if r.Keys {
-				result.Entries = append(result.Entries, revised.Entry{Key: e.Key})
+				result.Entries = append(result.Entries, mvcc.Entry{Key: e.Key})
 			}
 		}
-	case revised.ListLeases:
+	case mvcc.ListLeases:
 		for _, id := range slices.Sorted(maps.Keys(s.leases)) { // sorted
 			tell(id)
 		}
@@ -151,13 +151,13 @@ func (s *step) aboutLeases(request revised.Request) (result revised.Result) {
 }
 
 // on returns the entries that have a lease.
-func (s *step) on(id int64) []revised.Entry {
-	return s.keys.where(func(e revised.Entry) bool { return e.Lease == id })
+func (s *step) on(id int64) []mvcc.Entry {
+	return s.keys.where(func(e mvcc.Entry) bool { return e.Lease == id })
 }
 
-func (s *step) lease(id int64) revised.Lease {
+func (s *step) lease(id int64) mvcc.Lease {
 	l := s.leases[id]
-	s.require(l.ID != 0, revised.ErrLeaseNotFound)
+	s.require(l.ID != 0, mvcc.ErrLeaseNotFound)
 	for _, e := range s.on(id) {
 		l.Keys, l.Bytes = l.Keys+1, l.Bytes+int64(len(e.Key)+len(e.Value))
 	}

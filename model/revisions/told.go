@@ -3,18 +3,18 @@ package revisions
 import (
 	"fmt"
 
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 // Told judges what one watcher hears, from whichever nodes: the model's events from its start to
 // its progress, whole revisions, in order, once.
 type Told struct {
 	// Watcher has what was asked for, and as Cursor the revision up to which all has been heard.
-	Watcher revised.Watcher
+	Watcher mvcc.Watcher
 }
 
 // Hear judges the next batch, by a model that is at least as far as the node that made it.
-func (t *Told) Hear(m *Model, b revised.Batch) error {
+func (t *Told) Hear(m *Model, b mvcc.Batch) error {
 	cursor := t.Watcher.Cursor
 	switch {
 	case b.Revision > m.Revision() || b.Progress > b.Revision:
@@ -31,11 +31,11 @@ func (t *Told) Hear(m *Model, b revised.Batch) error {
 	return nil
 }
 
-func (t *Told) between(m *Model, after, through int64) (events []revised.Event) {
+func (t *Told) between(m *Model, after, through int64) (events []mvcc.Event) {
 	for revision := after + 1; revision <= through; revision++ {
 		for _, e := range m.events[revision] {
 			if !t.Watcher.Previous {
-				e.Previous = revised.Entry{}
+				e.Previous = mvcc.Entry{}
 			}
 			if unwanted := e.Deleted && t.Watcher.NoDelete || !e.Deleted && t.Watcher.NoPut; !unwanted && covers(t.Watcher.Span, e.Entry.Key) {
 				events = append(events, e)

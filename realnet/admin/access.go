@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet/admin/keylist"
+	"github.com/openvstorage/arakoon-go/realnet/admin/internal/keylist"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/service"
-	"github.com/openvstorage/arakoon-go/realnet/tlsport"
+	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
 // Rules say for what a caller needs an identity: a certificate or a token. Once the cluster has users,
@@ -47,7 +47,7 @@ func (s *Server) identify(r *http.Request) (string, error) {
 		}
 		return command.Anonymous, errUnknownToken
 	}
-	switch c := tlsport.Describe(connectionOf(r).Conn); {
+	switch c := tlslistener.Describe(connectionOf(r).Conn); {
 	case c.Unverified != nil:
 		return command.Anonymous, c.Unverified
 	case !c.Identity.Verified:
@@ -106,7 +106,7 @@ func (s *Server) mayRead(r *http.Request) (user string, err error) {
 // maySeeDigests reports whether the caller is a node, or may read all keys. Digests have no secret key: from
 // the difference between two, anybody could check guesses at a value that was written between them.
 func (s *Server) maySeeDigests(r *http.Request) bool {
-	if tlsport.Describe(connectionOf(r).Conn).Identity.Node {
+	if tlslistener.Describe(connectionOf(r).Conn).Identity.Node {
 		return true
 	}
 	user, err := s.mayRead(r)
@@ -130,7 +130,7 @@ type orderHandler func(w http.ResponseWriter, r *http.Request, o guard.Order)
 func (s *Server) privileged(verb string, do orderHandler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if s.backend.PolicyPending() {
-			http.Error(w, service.MsgReplaying, http.StatusServiceUnavailable)
+			http.Error(w, native.MsgReplaying, http.StatusServiceUnavailable)
 			return
 		}
 		user, err := s.mayOrder(r)

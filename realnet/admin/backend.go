@@ -7,9 +7,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/kvstore/access"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/meter"
+	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 )
 
 // Backend is the node as the admin port sees it. Any goroutine may call its methods.
@@ -19,7 +19,7 @@ type Backend interface {
 	// Vitals returns the newest figures of the host.
 	Vitals() Vitals
 	// Policy returns the users and roles that the node has applied last.
-	Policy() *access.Policy
+	Policy() *auth.Policy
 	// PolicyPending reports whether those are too old to judge an order by.
 	PolicyPending() bool
 	// Protection describes the node's TLS, and how far it is open.
@@ -50,7 +50,7 @@ type Vitals struct {
 	Behind        bool          // the node needs seconds to apply what it knows to be chosen
 	Store         *kvstore.Stats
 	Jobs          []JobPage // background work in progress
-	JobTimes      *[replica.JobKinds]meter.Stopwatch
+	JobTimes      *[replica.JobKinds]metrics.Stopwatch
 	Hanging       []HangPage
 	DiskSize      uint64 // bytes of the log's or the store's disk, whichever has less space; 0: unknown
 	LostFile      string // a sentence about a file that was removed from under the node; "": none

@@ -6,7 +6,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/service"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
 // LogChanges logs what an operator should know of the difference between two statuses. was is nil for
@@ -29,8 +29,8 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	switch {
 	case is.Serving && !was.Serving:
 		log.Info("this node is master and serves", "node", is.Name, "ballot", is.Ballot.String(), "commit", is.Commit)
-	case service.AwaitsReelection(is): // its clients notice nothing
-	case (was.Serving || service.AwaitsReelection(was)) && !is.Serving:
+	case native.AwaitsReelection(is): // its clients notice nothing
+	case (was.Serving || native.AwaitsReelection(was)) && !is.Serving:
 		log.Warn("this node no longer serves as master", "node", is.Name, "role", is.Role.String(), "commit", is.Commit)
 	case is.Master != was.Master && is.Master != is.Name:
 		log.Info("master changed", "node", is.Name, "master", is.Master, "commit", is.Commit)

@@ -4,18 +4,18 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/realnet/front"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
 // EtcdPage is the part of a StatusPage about etcd's clients: their key space as this node has it, and its port for them.
 type EtcdPage struct {
-	Revision     int64        `json:"revision"` // 0: the feature revisions is off
-	Compacted    int64        `json:"compacted_revision"`
-	Keys         int64        `json:"keys"`
-	Leases       int64        `json:"leases"`
-	HistoryBytes int64        `json:"history_bytes"`
-	Restoring    bool         `json:"restoring"`
-	Port         *front.Stats `json:"port,omitempty"` // nil: the node has no etcd_port
+	Revision     int64          `json:"revision"` // 0: the feature revisions is off
+	Compacted    int64          `json:"compacted_revision"`
+	Keys         int64          `json:"keys"`
+	Leases       int64          `json:"leases"`
+	HistoryBytes int64          `json:"history_bytes"`
+	Restoring    bool           `json:"restoring"`
+	Port         *backend.Stats `json:"port,omitempty"` // nil: the node has no etcd_port
 }
 
 // etcdPage returns nil if the node has neither the key space nor the port.
@@ -78,7 +78,7 @@ func (c scrape) etcd(p *EtcdPage) {
 	}
 }
 
-func (c scrape) etcdPort(st *front.Stats) {
+func (c scrape) etcdPort(st *backend.Stats) {
 	c.value(mEtcdOpen, float64(st.Connections))
 	c.value(mEtcdWatchers, float64(st.Watchers))
 	c.value(mEtcdBuffered, float64(st.RequestBytes), "requests")

@@ -9,7 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/service"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
 // maxReadyLag is how many instances a node may lack and still call itself ready:
@@ -134,7 +134,7 @@ func (s *Server) whyExcluded(st *replica.Status) string {
 // readFailing fails if a consistent read can be neither served nor redirected to a master. Read-only
 // nodes and learners serve their own state, and always pass.
 func readFailing(s *Server, st *replica.Status) string {
-	if st.Role == core.RoleLearner || s.cfg.ReadOnly || st.Master != "" || service.AwaitsReelection(st) || s.backend.Leased() {
+	if st.Role == core.RoleLearner || s.cfg.ReadOnly || st.Master != "" || native.AwaitsReelection(st) || s.backend.Leased() {
 		return ""
 	}
 	return "there is no master"

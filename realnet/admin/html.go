@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
-	"github.com/openvstorage/arakoon-go/realnet/admin/keylist"
+	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
+	"github.com/openvstorage/arakoon-go/realnet/admin/internal/keylist"
 )
 
 //go:embed pages

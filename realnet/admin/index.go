@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/admin/curve"
-	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
+	"github.com/openvstorage/arakoon-go/realnet/admin/internal/chart"
+	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
 )
 
 // indexData is what the status page shows.
@@ -17,7 +17,7 @@ type indexData struct {
 	Findings []diagnosis.Finding // the worst first; at least one
 	Cost     string              // of the next failure
 	Cards    []card
-	Charts   []curve.Chart
+	Charts   []chart.Chart
 	Checks   []CheckResult
 	Ready    bool
 }
@@ -38,8 +38,8 @@ func (s *Server) renderIndex() []byte {
 }
 
 // sample reads the counters that the curves are drawn from.
-func (s *Server) sample() curve.Sample {
-	now := curve.Sample{Time: time.Now()}
+func (s *Server) sample() chart.Sample {
+	now := chart.Sample{Time: time.Now()}
 	now.Updates, now.Reads = s.clients.Totals()
 	syncs, _ := s.backend.Vitals().JobTimes[replica.JobSync].Read(now.Time)
 	now.Syncs.Include(&syncs)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet/admin/keylist"
-	"github.com/openvstorage/arakoon-go/realnet/service"
+	"github.com/openvstorage/arakoon-go/realnet/admin/internal/keylist"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
 // listingWait is how long a page of keys waits for the one before it.
@@ -25,7 +25,7 @@ type keysData struct {
 // keys shows keys and values of this node's state to a caller that could read them at the client port.
 func (s *Server) keys(w http.ResponseWriter, r *http.Request) {
 	if s.backend.PolicyPending() {
-		http.Error(w, service.MsgReplaying, http.StatusServiceUnavailable)
+		http.Error(w, native.MsgReplaying, http.StatusServiceUnavailable)
 		return
 	}
 	d := keysData{Name: s.cfg.Name, ClusterID: s.cfg.ClusterID, HasUsers: !s.backend.Policy().Open()}

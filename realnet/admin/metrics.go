@@ -15,20 +15,20 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
-	"github.com/openvstorage/arakoon-go/realnet/meter"
+	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 )
 
-// metrics is a node's own registry: two nodes in one process don't meet in it.
+// collector is a node's own registry: two nodes in one process don't meet in it.
 // Everything is read from memory when a scraper asks; nothing is kept for it.
-type metrics struct {
+type collector struct {
 	s        *Server
 	registry *prometheus.Registry
 	started  time.Time
 	version  [3]string // version, commit, Go
 }
 
-func newMetrics(s *Server) *metrics {
-	m := &metrics{s: s, registry: prometheus.NewRegistry(), started: time.Now(), version: buildLabels(s.cfg.Release)}
+func newCollector(s *Server) *collector {
+	m := &collector{s: s, registry: prometheus.NewRegistry(), started: time.Now(), version: buildLabels(s.cfg.Release)}
 	m.registry.MustRegister(m, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
 }
@@ -135,10 +135,10 @@ var (
 
 // Describe sends nothing: some labels come and go, so the registry must not
 // compare.
-func (m *metrics) Describe(chan<- *prometheus.Desc) {}
+func (m *collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
-func (m *metrics) Collect(out chan<- prometheus.Metric) {
+func (m *collector) Collect(out chan<- prometheus.Metric) {
 	c := scrape{out}
 	c.value(mBuild, 1, m.version[:]...)
 	c.value(mUpSince, float64(m.started.UnixMilli())/1e3)
@@ -170,13 +170,13 @@ func (c scrape) flag(m metric, on bool, labels ...string) {
 	c.value(m, v, labels...)
 }
 
-func (c scrape) histogram(m metric, b *meter.Histogram, labels ...string) {
+func (c scrape) histogram(m metric, b *metrics.Histogram, labels ...string) {
 	count, below := b.Cumulative()
 	c.metrics <- prometheus.MustNewConstHistogram(m.desc, count, b.Sum.Seconds(), below, labels...)
 }
 
 // replica reports the Replica's status.
-func (m *metrics) replica(c scrape, st *replica.Status) {
+func (m *collector) replica(c scrape, st *replica.Status) {
 	c.flag(mIsMaster, st.Serving)
 	if st.Master != "" || st.Vote == core.VoteCounts {
 		c.flag(mHasMaster, st.Master != "")
@@ -200,7 +200,7 @@ func (m *metrics) replica(c scrape, st *replica.Status) {
 }
 
 // watchers reports the clients that follow a prefix.
-func (m *metrics) watchers(c scrape) {
+func (m *collector) watchers(c scrape) {
 	st := m.s.clients.WatchStats()
 	c.value(mWatchers, float64(st.Watchers))
 	c.value(mWatchLimit, float64(st.Limit))
@@ -211,7 +211,7 @@ func (m *metrics) watchers(c scrape) {
 }
 
 // files reports log, store and disk.
-func (m *metrics) files(c scrape, st *replica.Status, vitals *Vitals) {
+func (m *collector) files(c scrape, st *replica.Status, vitals *Vitals) {
 	c.value(mLogBytes, float64(st.Log.Bytes))
 	c.value(mLogFiles, float64(st.Log.Compressed), "compressed")
 	c.value(mLogFiles, float64(st.Log.Segments-st.Log.Compressed), "plain")
@@ -252,7 +252,7 @@ func (m *metrics) files(c scrape, st *replica.Status, vitals *Vitals) {
 }
 
 // jobs reports the durations of the workers' jobs.
-func (m *metrics) jobs(c scrape, vitals *Vitals) {
+func (m *collector) jobs(c scrape, vitals *Vitals) {
 	now := time.Now()
 	c.flag(mAlarm, len(vitals.Hanging) > 0, "hanging")
 	for k := range vitals.JobTimes {
@@ -271,7 +271,7 @@ func (m *metrics) jobs(c scrape, vitals *Vitals) {
 }
 
 // clients reports connections and requests.
-func (m *metrics) clients(c scrape) {
+func (m *collector) clients(c scrape) {
 	stats := m.s.clients.Stats()
 	c.value(mSessions, float64(stats.Sessions))
 	for port, p := range m.s.ports() { // any order
@@ -300,7 +300,7 @@ func (c scrape) members(m *core.Membership) {
 }
 
 // peers reports the traffic between nodes.
-func (m *metrics) peers(c scrape, st *replica.Status) {
+func (m *collector) peers(c scrape, st *replica.Status) {
 	for reason, n := range st.Refused { // any order
 		c.value(mRefused, float64(n), reason)
 	}
@@ -319,7 +319,7 @@ func (m *metrics) peers(c scrape, st *replica.Status) {
 }
 
 // protection reports certificate, handshakes and users.
-func (m *metrics) protection(c scrape, st *replica.Status) {
+func (m *collector) protection(c scrape, st *replica.Status) {
 	p := m.s.membership(st).Protection // with the peers' refusals
 	c.flag(mHasUsers, p.HasUsers)
 	c.flag(mAlarm, len(p.Warnings) > 0, "certificate")

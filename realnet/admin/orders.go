@@ -16,7 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/service"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
 // ClusterHeader must carry the cluster's id in every order to the admin port: a
@@ -163,10 +163,10 @@ func (s *Server) order(w http.ResponseWriter, r *http.Request, o guard.Order, gi
 			s.cfg.Audit.Record(o)
 		}
 		answerOrder(w, OrderState{Waiting: err.Error()})
-	case errors.Is(err, service.ErrStopped):
+	case errors.Is(err, native.ErrStopped):
 		s.refuse(w, o, http.StatusServiceUnavailable, err.Error())
 	case errors.Is(err, replica.ErrBusy):
-		s.refuse(w, o, http.StatusServiceUnavailable, service.MsgBusy)
+		s.refuse(w, o, http.StatusServiceUnavailable, native.MsgBusy)
 	default:
 		if refused, ok := errors.AsType[*replica.Refused](err); ok {
 			w.Header().Set(ReasonHeader, refused.Reason.String())

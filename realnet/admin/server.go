@@ -15,13 +15,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/singleflight"
 
-	"github.com/openvstorage/arakoon-go/realnet/admin/curve"
+	"github.com/openvstorage/arakoon-go/realnet/admin/internal/chart"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
-	"github.com/openvstorage/arakoon-go/realnet/front"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
+	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
-	"github.com/openvstorage/arakoon-go/realnet/service"
-	"github.com/openvstorage/arakoon-go/realnet/tlsport"
 )
 
 // Config is what the admin port needs of the node's configuration.
@@ -37,8 +37,8 @@ type Config struct {
 	Dialer             certs.Dialer // for the client ports of the other nodes
 	Limits             guard.Limits // with the defaults filled in
 	Rules              Rules
-	TLSPorts           map[string]*tlsport.Port // of the node, by name; for the metrics
-	EtcdStats          func() front.Stats       // nil: the node has no port for etcd's clients
+	TLSPorts           map[string]*tlslistener.Port // of the node, by name; for the metrics
+	EtcdStats          func() backend.Stats         // nil: the node has no port for etcd's clients
 	Log                *slog.Logger
 	Audit              *guard.Audit
 }
@@ -48,7 +48,7 @@ type Server struct {
 	cfg     Config
 	backend Backend
 	peers   *peer.Transport
-	clients *service.Service
+	clients *native.Service
 	started time.Time
 	scans   singleflight.Group // concurrent status requests share one scan of the state
 
@@ -60,7 +60,7 @@ type Server struct {
 	wg       sync.WaitGroup
 	stop     context.CancelFunc // ends the sampling
 
-	history   curve.History
+	history   chart.History
 	indexPage pageCache
 	listing   chan struct{} // capacity 1: full while keys are read for a page
 	watchers  atomic.Int32  // requests for /watch that are under way
@@ -69,7 +69,7 @@ type Server struct {
 }
 
 // New returns a Server that doesn't listen yet. It only reads from peers and clients.
-func New(cfg Config, backend Backend, peers *peer.Transport, clients *service.Service) *Server {
+func New(cfg Config, backend Backend, peers *peer.Transport, clients *native.Service) *Server {
 	return &Server{cfg: cfg, backend: backend, peers: peers, clients: clients, started: time.Now(), listing: make(chan struct{}, 1)}
 }
 
@@ -105,7 +105,7 @@ func (s *Server) routes() *http.ServeMux {
 	mux.HandleFunc("GET /{$}", s.page(s.index))
 	mux.HandleFunc("GET /keys", s.page(s.keys))
 	mux.HandleFunc("GET /watch", s.page(s.watch))
-	mux.HandleFunc("GET /metrics", s.page(promhttp.HandlerFor(newMetrics(s).registry, promhttp.HandlerOpts{}).ServeHTTP))
+	mux.HandleFunc("GET /metrics", s.page(promhttp.HandlerFor(newCollector(s).registry, promhttp.HandlerOpts{}).ServeHTTP))
 	mux.HandleFunc("GET /statusz", s.page(s.statusz))
 	mux.HandleFunc("POST /handover", s.privileged("hand over", s.requireCluster(s.handOver)))
 	mux.HandleFunc("POST /locality", s.privileged("locality", s.requireCluster(s.locality)))

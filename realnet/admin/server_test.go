@@ -17,14 +17,14 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/kvstore/access"
-	"github.com/openvstorage/arakoon-go/kvstore/history"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/meter"
+	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
-	"github.com/openvstorage/arakoon-go/realnet/service"
 )
 
 // follower is the Backend of a healthy node that knows a master and has no state.
@@ -36,10 +36,10 @@ func (follower) Status() replica.Status {
 }
 
 func (follower) Vitals() Vitals {
-	return Vitals{Store: &kvstore.Stats{}, JobTimes: new([replica.JobKinds]meter.Stopwatch)}
+	return Vitals{Store: &kvstore.Stats{}, JobTimes: new([replica.JobKinds]metrics.Stopwatch)}
 }
 
-func (follower) Policy() *access.Policy { return nil }
+func (follower) Policy() *auth.Policy { return nil }
 
 func (follower) PolicyPending() bool { return false }
 
@@ -54,7 +54,7 @@ func adminOf(t *testing.T, handshakeMS int) *Server {
 	cfg.Audit = guard.NewAudit(cfg.Log)
 	peers := peer.NewTransport(&peer.Config{Name: cfg.Name, Nodes: cfg.Nodes, Log: cfg.Log}, core.Incarnation{},
 		[]net.Listener{nettest.Listen(t, "127.0.0.1:0")}, nil, nil)
-	clients := service.New(service.Config{Log: cfg.Log}, unchanged{}, nil)
+	clients := native.New(native.Config{Log: cfg.Log}, unchanged{}, nil)
 	clients.Start()
 	s := New(cfg, follower{}, peers, clients)
 	s.Start(nettest.Listen(t, "127.0.0.1:0"))
@@ -148,7 +148,7 @@ func TestAdmin_RefusesRequestsForAnotherNode(t *testing.T) {
 }
 
 // unchanged is as much of a node as the figures of its client port need.
-type unchanged struct{ service.Backend }
+type unchanged struct{ native.Backend }
 
-func (unchanged) History() *history.History { return &history.History{} }
-func (unchanged) Clock() core.Time          { return 0 }
+func (unchanged) History() *changefeed.History { return &changefeed.History{} }
+func (unchanged) Clock() core.Time             { return 0 }

@@ -6,7 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/service"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
 // APIVersion stands in every answer of the admin port; it changes when a field
@@ -185,6 +185,6 @@ var jobWords = map[string]string{
 // ClientsPage is the part of a StatusPage about those that are connected to the node.
 type ClientsPage struct {
 	Connections map[string]guard.PortStats `json:"connections"` // by port: client, messaging, admin
-	Watch       service.WatchStats         `json:"watch"`
+	Watch       native.WatchStats          `json:"watch"`
 	Etcd        *EtcdPage                  `json:"etcd,omitempty"` // nil: the node has neither the key space nor the port
 }

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
-	"github.com/openvstorage/arakoon-go/realnet/front"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
 // etcdVersion is the release whose behaviour this port has. Kubernetes and others choose features by it.
@@ -44,12 +44,12 @@ func (s *Server) localHeader(ctx context.Context) *pb.ResponseHeader {
 }
 
 // member returns the named member; the zero Member if there is none.
-func (s *Server) member(name string) front.Member {
+func (s *Server) member(name string) backend.Member {
 	all := s.node.FrontMembers()
-	if i := slices.IndexFunc(all, func(m front.Member) bool { return m.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(all, func(m backend.Member) bool { return m.Name == name }); i >= 0 {
 		return all[i]
 	}
-	return front.Member{}
+	return backend.Member{}
 }
 
 // Status describes this node.
@@ -93,7 +93,7 @@ func (s *Server) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.M
 	if s.cfg.Encrypted {
 		scheme = "https://"
 	}
-	return &pb.MemberListResponse{Header: s.localHeader(ctx), Members: each(s.node.FrontMembers(), func(m front.Member) *pb.Member {
+	return &pb.MemberListResponse{Header: s.localHeader(ctx), Members: each(s.node.FrontMembers(), func(m backend.Member) *pb.Member {
 		return &pb.Member{ID: numberOf(m.Name), Name: m.Name, IsLearner: !m.Voter,
 			PeerURLs:   each(m.Messaging, func(address string) string { return "arakoon://" + address }),
 			ClientURLs: each(m.Front, func(address string) string { return scheme + address })}
@@ -121,8 +121,8 @@ func (s *Server) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.D
 
 // HashKV returns a checksum of all keys as they were at a revision. Unlike etcd's it leaves history out.
 func (s *Server) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVResponse, error) {
-	response, all := &pb.HashKVResponse{HashRevision: r.Revision}, revised.Range{Span: revised.Span{Key: "\x00", End: revised.NoEnd}, Revision: r.Revision}
-	err := s.eachPage(ctx, all, r.Revision <= 0, func(page revised.Result, _ bool) error {
+	response, all := &pb.HashKVResponse{HashRevision: r.Revision}, mvcc.Range{Span: mvcc.Span{Key: "\x00", End: mvcc.NoEnd}, Revision: r.Revision}
+	err := s.eachPage(ctx, all, r.Revision <= 0, func(page mvcc.Result, _ bool) error {
 		for _, e := range page.Entries {
 			response.Hash = checksum(response.Hash, e)
 		}
@@ -138,7 +138,7 @@ func (s *Server) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVRes
 	return response, cmp.Or(err, countersErr)
 }
 
-func checksum(sum uint32, e revised.Entry) uint32 {
+func checksum(sum uint32, e mvcc.Entry) uint32 {
 	head := []byte(e.Key)
 	for _, n := range []int64{e.CreateRevision, e.ModRevision, e.Version, e.Lease, int64(len(e.Value))} {
 		head = binary.AppendVarint(head, n)

@@ -18,11 +18,11 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/openvstorage/arakoon-go/realnet"
-	"github.com/openvstorage/arakoon-go/realnet/authority"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/front"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
@@ -78,7 +78,7 @@ func newCluster(t *testing.T, n int, limits guard.Limits) *cluster {
 	return c
 }
 
-func (c *cluster) startPort(cfg front.Config, node front.Node, listeners []net.Listener) front.Port {
+func (c *cluster) startPort(cfg backend.Config, node backend.Node, listeners []net.Listener) backend.Port {
 	c.ports = append(c.ports, Start(cfg, node, listeners).(*Server))
 	return c.ports[len(c.ports)-1]
 }

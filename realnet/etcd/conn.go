@@ -10,7 +10,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/tlsport"
+	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 )
 
 // listener yields the connections that have got a slot.
@@ -56,7 +56,7 @@ type conn struct {
 func (s *Server) newConn(nc net.Conn) *conn {
 	guard.SetUserTimeout(nc, time.Duration(s.cfg.Limits.ClientStallMS)*time.Millisecond)
 	guard.BoundUnsent(nc)
-	identity := tlsport.Describe(nc).Identity
+	identity := tlslistener.Describe(nc).Identity
 	c := &conn{Conn: nc, user: command.UserNamed(identity.Name), isNode: identity.Verified && identity.Node, received: dataCounter{skip: prefaceBytes}}
 	c.trial = make(turns, 1)
 	c.ctx, c.end = context.WithCancel(s.ctx)

@@ -4,21 +4,21 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// What is malformed in a message stays so in its request, for revised.Check to refuse.
+// What is malformed in a message stays so in its request, for mvcc.Check to refuse.
 
 // noField and noRelation stand for numbers that etcd's enumerations lack.
 const (
-	noField    = revised.Field(255)
-	noRelation = revised.Relation(255)
+	noField    = mvcc.Field(255)
+	noRelation = mvcc.Relation(255)
 )
 
-func spanOf(key, end []byte) revised.Span { return revised.Span{Key: string(key), End: string(end)} }
+func spanOf(key, end []byte) mvcc.Span { return mvcc.Span{Key: string(key), End: string(end)} }
 
-func rangeOf(r *pb.RangeRequest) revised.Range {
-	q := revised.Range{Span: spanOf(r.Key, r.RangeEnd), Revision: r.Revision, Limit: r.Limit, SortBy: revised.Field(r.SortTarget),
+func rangeOf(r *pb.RangeRequest) mvcc.Range {
+	q := mvcc.Range{Span: spanOf(r.Key, r.RangeEnd), Revision: r.Revision, Limit: r.Limit, SortBy: mvcc.Field(r.SortTarget),
 		Descending: r.SortOrder == pb.RangeRequest_DESCEND, KeysOnly: r.KeysOnly, CountOnly: r.CountOnly,
 		MinModRevision: r.MinModRevision, MaxModRevision: r.MaxModRevision, MinCreateRevision: r.MinCreateRevision, MaxCreateRevision: r.MaxCreateRevision}
 	if pb.RangeRequest_SortOrder_name[int32(r.SortOrder)] == "" || pb.RangeRequest_SortTarget_name[int32(r.SortTarget)] == "" {
@@ -27,19 +27,19 @@ func rangeOf(r *pb.RangeRequest) revised.Range {
 	return q
 }
 
-func putOf(r *pb.PutRequest) revised.Put {
-	return revised.Put{Key: string(r.Key), Value: r.Value, Lease: r.Lease, Previous: r.PrevKv, IgnoreValue: r.IgnoreValue, IgnoreLease: r.IgnoreLease}
+func putOf(r *pb.PutRequest) mvcc.Put {
+	return mvcc.Put{Key: string(r.Key), Value: r.Value, Lease: r.Lease, Previous: r.PrevKv, IgnoreValue: r.IgnoreValue, IgnoreLease: r.IgnoreLease}
 }
 
-func deleteOf(r *pb.DeleteRangeRequest) revised.DeleteRange {
-	return revised.DeleteRange{Span: spanOf(r.Key, r.RangeEnd), Previous: r.PrevKv}
+func deleteOf(r *pb.DeleteRangeRequest) mvcc.DeleteRange {
+	return mvcc.DeleteRange{Span: spanOf(r.Key, r.RangeEnd), Previous: r.PrevKv}
 }
 
-func txnOf(r *pb.TxnRequest) revised.Txn {
-	return revised.Txn{If: each(r.Compare, compareOf), Then: each(r.Success, operationOf), Else: each(r.Failure, operationOf)}
+func txnOf(r *pb.TxnRequest) mvcc.Txn {
+	return mvcc.Txn{If: each(r.Compare, compareOf), Then: each(r.Success, operationOf), Else: each(r.Failure, operationOf)}
 }
 
-func operationOf(op *pb.RequestOp) revised.Request {
+func operationOf(op *pb.RequestOp) mvcc.Request {
 	switch r := op.Request.(type) {
 	case *pb.RequestOp_RequestRange:
 		return rangeOf(r.RequestRange)
@@ -54,22 +54,22 @@ func operationOf(op *pb.RequestOp) revised.Request {
 	}
 }
 
-func compareOf(c *pb.Compare) revised.Compare {
-	own := revised.Compare{Span: spanOf(c.Key, c.RangeEnd), Field: noField, Relation: noRelation}
+func compareOf(c *pb.Compare) mvcc.Compare {
+	own := mvcc.Compare{Span: spanOf(c.Key, c.RangeEnd), Field: noField, Relation: noRelation}
 	if pb.Compare_CompareResult_name[int32(c.Result)] != "" {
-		own.Relation = revised.Relation(c.Result)
+		own.Relation = mvcc.Relation(c.Result)
 	}
 	switch c.Target {
 	case pb.Compare_VERSION:
-		own.Field, own.Number = revised.FieldVersion, c.GetVersion()
+		own.Field, own.Number = mvcc.FieldVersion, c.GetVersion()
 	case pb.Compare_CREATE:
-		own.Field, own.Number = revised.FieldCreateRevision, c.GetCreateRevision()
+		own.Field, own.Number = mvcc.FieldCreateRevision, c.GetCreateRevision()
 	case pb.Compare_MOD:
-		own.Field, own.Number = revised.FieldModRevision, c.GetModRevision()
+		own.Field, own.Number = mvcc.FieldModRevision, c.GetModRevision()
 	case pb.Compare_LEASE:
-		own.Field, own.Number = revised.FieldLease, c.GetLease()
+		own.Field, own.Number = mvcc.FieldLease, c.GetLease()
 	case pb.Compare_VALUE:
-		own.Field, own.Value = revised.FieldValue, c.GetValue()
+		own.Field, own.Value = mvcc.FieldValue, c.GetValue()
 	}
 	return own
 }
@@ -85,11 +85,11 @@ func each[From, To any](list []From, convert func(From) To) []To {
 	return converted
 }
 
-func keyValueOf(e revised.Entry) *mvccpb.KeyValue {
+func keyValueOf(e mvcc.Entry) *mvccpb.KeyValue {
 	return &mvccpb.KeyValue{Key: []byte(e.Key), Value: e.Value, CreateRevision: e.CreateRevision, ModRevision: e.ModRevision, Version: e.Version, Lease: e.Lease}
 }
 
-func eventOf(e revised.Event) *mvccpb.Event {
+func eventOf(e mvcc.Event) *mvccpb.Event {
 	event := &mvccpb.Event{Kv: keyValueOf(e.Entry)}
 	if e.Deleted {
 		event.Type = mvccpb.Event_DELETE
@@ -100,11 +100,11 @@ func eventOf(e revised.Event) *mvccpb.Event {
 	return event
 }
 
-func rangeResponse(header *pb.ResponseHeader, r revised.Result) *pb.RangeResponse {
+func rangeResponse(header *pb.ResponseHeader, r mvcc.Result) *pb.RangeResponse {
 	return &pb.RangeResponse{Header: header, Kvs: each(r.Entries, keyValueOf), Count: r.Count, More: r.More}
 }
 
-func putResponse(header *pb.ResponseHeader, r revised.Result) *pb.PutResponse {
+func putResponse(header *pb.ResponseHeader, r mvcc.Result) *pb.PutResponse {
 	response := &pb.PutResponse{Header: header}
 	if len(r.Entries) > 0 {
 		response.PrevKv = keyValueOf(r.Entries[0])
@@ -112,11 +112,11 @@ func putResponse(header *pb.ResponseHeader, r revised.Result) *pb.PutResponse {
 	return response
 }
 
-func deleteResponse(header *pb.ResponseHeader, r revised.Result) *pb.DeleteRangeResponse {
+func deleteResponse(header *pb.ResponseHeader, r mvcc.Result) *pb.DeleteRangeResponse {
 	return &pb.DeleteRangeResponse{Header: header, Deleted: r.Count, PrevKvs: each(r.Entries, keyValueOf)}
 }
 
-func txnResponse(header *pb.ResponseHeader, t revised.Txn, r revised.Result) *pb.TxnResponse {
+func txnResponse(header *pb.ResponseHeader, t mvcc.Txn, r mvcc.Result) *pb.TxnResponse {
 	response, operations := &pb.TxnResponse{Header: header, Succeeded: r.Succeeded}, t.Else
 	if r.Succeeded {
 		operations = t.Then
@@ -127,14 +127,14 @@ func txnResponse(header *pb.ResponseHeader, t revised.Txn, r revised.Result) *pb
 	return response
 }
 
-func operationResponse(operation revised.Request, r revised.Result) *pb.ResponseOp {
+func operationResponse(operation mvcc.Request, r mvcc.Result) *pb.ResponseOp {
 	header := &pb.ResponseHeader{Revision: r.Revision}
 	switch o := operation.(type) {
-	case revised.Put:
+	case mvcc.Put:
 		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponsePut{ResponsePut: putResponse(header, r)}}
-	case revised.DeleteRange:
+	case mvcc.DeleteRange:
 		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseDeleteRange{ResponseDeleteRange: deleteResponse(header, r)}}
-	case revised.Txn:
+	case mvcc.Txn:
 		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseTxn{ResponseTxn: txnResponse(header, o, r)}}
 	default:
 		return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseRange{ResponseRange: rangeResponse(header, r)}}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 // Errors that etcd doesn't have.
@@ -22,27 +22,27 @@ var (
 	errFeatureOff     = status.Error(codes.FailedPrecondition, "arakoon: this cluster keeps no revisions yet. Next: arakoon feature enable revisions")
 	errStarting       = status.Error(codes.Unavailable, "arakoon: this node has just started, and doesn't know the users yet: ask another")
 	errNoState        = status.Error(codes.Unavailable, "arakoon: this node has no state that may be read: ask another")
-	errRestoring      = status.Error(codes.Unavailable, "arakoon: "+revised.ErrRestoring.Error())
+	errRestoring      = status.Error(codes.Unavailable, "arakoon: "+mvcc.ErrRestoring.Error())
 	errNoService      = status.Error(codes.Unimplemented, "arakoon: this call of etcd is not offered. Users, members, the leader and snapshots have commands: arakoon user, member, master move, node backup")
 )
 
 // etcdErrors has what clients know by its code and text.
 var etcdErrors = []struct{ own, etcd error }{
-	{revised.ErrEmptyKey, rpctypes.ErrGRPCEmptyKey},
-	{revised.ErrKeyNotFound, rpctypes.ErrGRPCKeyNotFound},
-	{revised.ErrValueProvided, rpctypes.ErrGRPCValueProvided},
-	{revised.ErrLeaseProvided, rpctypes.ErrGRPCLeaseProvided},
-	{revised.ErrTooManyOperations, rpctypes.ErrGRPCTooManyOps},
-	{revised.ErrDuplicateKey, rpctypes.ErrGRPCDuplicateKey},
-	{revised.ErrInvalidSort, rpctypes.ErrGRPCInvalidSortOption},
-	{revised.ErrCompacted, rpctypes.ErrGRPCCompacted},
-	{revised.ErrFutureRevision, rpctypes.ErrGRPCFutureRev},
-	{revised.ErrLeaseNotFound, rpctypes.ErrGRPCLeaseNotFound},
-	{revised.ErrLeaseExists, rpctypes.ErrGRPCLeaseExist},
-	{revised.ErrTTLTooLarge, rpctypes.ErrGRPCLeaseTTLTooLarge},
-	{revised.ErrRequestTooLarge, rpctypes.ErrGRPCRequestTooLarge},
-	{revised.ErrUnreadable, errNoState},
-	{revised.ErrRestoring, errRestoring},
+	{mvcc.ErrEmptyKey, rpctypes.ErrGRPCEmptyKey},
+	{mvcc.ErrKeyNotFound, rpctypes.ErrGRPCKeyNotFound},
+	{mvcc.ErrValueProvided, rpctypes.ErrGRPCValueProvided},
+	{mvcc.ErrLeaseProvided, rpctypes.ErrGRPCLeaseProvided},
+	{mvcc.ErrTooManyOperations, rpctypes.ErrGRPCTooManyOps},
+	{mvcc.ErrDuplicateKey, rpctypes.ErrGRPCDuplicateKey},
+	{mvcc.ErrInvalidSort, rpctypes.ErrGRPCInvalidSortOption},
+	{mvcc.ErrCompacted, rpctypes.ErrGRPCCompacted},
+	{mvcc.ErrFutureRevision, rpctypes.ErrGRPCFutureRev},
+	{mvcc.ErrLeaseNotFound, rpctypes.ErrGRPCLeaseNotFound},
+	{mvcc.ErrLeaseExists, rpctypes.ErrGRPCLeaseExist},
+	{mvcc.ErrTTLTooLarge, rpctypes.ErrGRPCLeaseTTLTooLarge},
+	{mvcc.ErrRequestTooLarge, rpctypes.ErrGRPCRequestTooLarge},
+	{mvcc.ErrUnreadable, errNoState},
+	{mvcc.ErrRestoring, errRestoring},
 	{replica.ErrNoView, errNoState},
 	{replica.ErrNotMaster, rpctypes.ErrGRPCNotLeader}, // only a link gets it
 	{replica.ErrBusy, rpctypes.ErrGRPCRequestTooManyRequests},
@@ -76,7 +76,7 @@ func statusOf(err error) error {
 	if e, ok := errors.AsType[*command.Error](err); ok && storeErrors[e.Code] != nil {
 		return storeErrors[e.Code]
 	}
-	if _, ok := errors.AsType[revised.Error](err); ok {
+	if _, ok := errors.AsType[mvcc.Error](err); ok {
 		return status.Error(codes.InvalidArgument, "arakoon: "+err.Error())
 	}
 	return status.Error(codes.Unknown, "arakoon: "+err.Error())

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 // After it has woken watchers the hub pauses, for longer the more they are. Their next responses then have
@@ -26,7 +26,7 @@ const (
 // hub stands between the node's loop and the watchers, so that the loop never works or waits for one.
 type hub struct {
 	mu     sync.Mutex
-	index  revised.Index
+	index  mvcc.Index
 	weight int // of all watchers
 	woken  int // by the running advance
 
@@ -78,7 +78,7 @@ func (s *Server) advanceHub() (woken int, err error) {
 }
 
 // subscribe enters a watcher and marks it, or reports that there are too many.
-func (h *hub) subscribe(ws *watchStream, w *watcher, space revised.Reader, maxWeight int) bool {
+func (h *hub) subscribe(ws *watchStream, w *watcher, space mvcc.Reader, maxWeight int) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.weight+w.weight() > maxWeight && ws.weight+w.weight() > sparedWeight {

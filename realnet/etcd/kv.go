@@ -8,7 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 // Range reads keys.
@@ -36,7 +36,7 @@ func (s *Server) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb
 // Compact gives up the states and events below a revision.
 func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
 	return atMaster(ctx, s, pb.KV_Compact_FullMethodName, r, func(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
-		result, err := s.update(ctx, revised.Compact{Revision: r.Revision})
+		result, err := s.update(ctx, mvcc.Compact{Revision: r.Revision})
 		return &pb.CompactionResponse{Header: s.header(result.Revision)}, err
 	})
 }
@@ -44,10 +44,10 @@ func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Comp
 // Txn executes a transaction. One that can't write is a read, and stays out of the log.
 func (s *Server) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
 	txn := txnOf(r)
-	if err := revised.Check(txn); err != nil {
+	if err := mvcc.Check(txn); err != nil {
 		return nil, err
 	}
-	if revised.ReadOnly(txn) {
+	if mvcc.ReadOnly(txn) {
 		result, err := s.query(ctx, txn, isSerializable(r))
 		return txnResponse(s.header(result.Revision), txn, result), err
 	}
@@ -66,14 +66,14 @@ func isSerializable(r *pb.TxnRequest) bool {
 // RangeStream is Range in several messages. Only the last has the header, the count and whether there is more.
 func (s *Server) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingServer[pb.RangeStreamResponse]) error {
 	q := rangeOf(r)
-	send := func(page revised.Result, last bool) error {
+	send := func(page mvcc.Result, last bool) error {
 		response := &pb.RangeResponse{Kvs: each(page.Entries, keyValueOf)}
 		if last {
 			response.Header, response.Count, response.More = s.header(page.Revision), page.Count, page.More
 		}
 		return stream.Send(&pb.RangeStreamResponse{RangeResponse: response})
 	}
-	if q.SortBy == revised.FieldKey && !q.Descending {
+	if q.SortBy == mvcc.FieldKey && !q.Descending {
 		return s.eachPage(stream.Context(), q, r.Serializable, send)
 	}
 	whole, err := s.readPage(stream.Context(), q, r.Serializable) // in another order there are no pages
@@ -86,19 +86,19 @@ func (s *Server) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingServ
 // A page has at most so many keys and bytes. The largest entry fits.
 const (
 	pageKeys  = 1 << 14
-	pageBytes = 2 * revised.MaxValueBytes
+	pageBytes = 2 * mvcc.MaxValueBytes
 )
 
 // eachPage reads a range in the order of its keys, all at one revision. It holds no view between two pages.
 // Each page has the Revision and the Count of the first.
-func (s *Server) eachPage(ctx context.Context, q revised.Range, serializable bool, visit func(page revised.Result, last bool) error) error {
+func (s *Server) eachPage(ctx context.Context, q mvcc.Range, serializable bool, visit func(page mvcc.Result, last bool) error) error {
 	var revision, count int64
 	for left, keys := q.Limit, int64(pageKeys); ; serializable = true {
 		if q.Limit = keys; left > 0 {
 			q.Limit = min(keys, left)
 		}
 		page, err := s.readPage(ctx, q, serializable)
-		if errors.Is(err, revised.ErrResultTooLarge) && keys > 1 {
+		if errors.Is(err, mvcc.ErrResultTooLarge) && keys > 1 {
 			keys /= 4
 			continue
 		} else if err != nil {
@@ -118,7 +118,7 @@ func (s *Server) eachPage(ctx context.Context, q revised.Range, serializable boo
 	}
 }
 
-func (s *Server) readPage(ctx context.Context, q revised.Range, serializable bool) (revised.Result, error) {
+func (s *Server) readPage(ctx context.Context, q mvcc.Range, serializable bool) (mvcc.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.callTimeout())
 	defer cancel()
 	return s.queryUpTo(ctx, q, serializable, pageBytes)

@@ -15,11 +15,11 @@ import (
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 
-	"github.com/openvstorage/arakoon-go/realnet/front"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
-// Server is the port of etcd's clients. Its exported methods beside those of front.Port are etcd's calls.
+// Server is the port of etcd's clients. Its exported methods beside those of backend.Port are etcd's calls.
 type Server struct {
 	pb.UnimplementedKVServer
 	pb.UnimplementedWatchServer
@@ -27,8 +27,8 @@ type Server struct {
 	pb.UnimplementedClusterServer
 	pb.UnimplementedMaintenanceServer
 
-	cfg                 front.Config
-	node                front.Node
+	cfg                 backend.Config
+	node                backend.Node
 	clusterID, memberID uint64
 	warnings            *guard.Warnings
 
@@ -68,8 +68,8 @@ const (
 	streamWorkers = 128
 )
 
-// Start implements front.Start.
-func Start(cfg front.Config, node front.Node, listeners []net.Listener) front.Port {
+// Start implements backend.Start.
+func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) backend.Port {
 	s := &Server{cfg: cfg, node: node, clusterID: numberOf(cfg.ClusterID), memberID: numberOf(cfg.Name),
 		warnings: guard.NewWarnings(cfg.Log.With("port", "etcd")), codec: &codec{CodecV2: encoding.GetCodecV2(grpcproto.Name)},
 		requests: newBudget(cfg.Limits.Scale(requestBytes)), answers: newBudget(cfg.Limits.Scale(answerBytes)),
@@ -103,10 +103,10 @@ func (s *Server) options() []grpc.ServerOption {
 	}
 }
 
-// Published implements front.Port.
+// Published implements backend.Port.
 func (s *Server) Published() { s.applied.publish(s.node.Reads().Applied()) }
 
-// Close implements front.Port.
+// Close implements backend.Port.
 func (s *Server) Close() {
 	s.end()
 	s.grpc.Stop()

@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/openvstorage/arakoon-go/realnet/front"
-	"github.com/openvstorage/arakoon-go/realnet/meter"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
+	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 )
 
 // methodMeters counts calls, by the full name of their method. It is filled before the port serves, so
@@ -30,7 +30,7 @@ type methodMeter struct {
 
 	mu        sync.Mutex
 	ended     [codes.Unauthenticated + 1]uint64
-	durations meter.Histogram
+	durations metrics.Histogram
 }
 
 func newMethodMeters(services map[string]grpc.ServiceInfo) methodMeters {
@@ -66,10 +66,10 @@ func (m *methodMeter) end(ctx context.Context, began time.Time, err error) {
 	m.durations.Observe(took)
 }
 
-func (m *methodMeter) stats(method string) front.MethodStats {
+func (m *methodMeter) stats(method string) backend.MethodStats {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	st := front.MethodStats{Name: method[strings.LastIndex(method, ".")+1:], UnderWay: m.underWay.Load(), Ended: map[string]uint64{}}
+	st := backend.MethodStats{Name: method[strings.LastIndex(method, ".")+1:], UnderWay: m.underWay.Load(), Ended: map[string]uint64{}}
 	for code, n := range m.ended {
 		if n > 0 {
 			st.Ended[codes.Code(code).String()] = n
@@ -81,15 +81,15 @@ func (m *methodMeter) stats(method string) front.MethodStats {
 	return st
 }
 
-// Stats implements front.Port.
-func (s *Server) Stats() front.Stats {
-	st := front.Stats{Connections: s.connections.Load(), Watchers: int(s.hub.watchers.Load()), Methods: []front.MethodStats{},
+// Stats implements backend.Port.
+func (s *Server) Stats() backend.Stats {
+	st := backend.Stats{Connections: s.connections.Load(), Watchers: int(s.hub.watchers.Load()), Methods: []backend.MethodStats{},
 		RequestBytes: s.requests.used.Load(), AnswerBytes: s.answers.used.Load(), Evicted: s.requests.evicted.Load() + s.answers.evicted.Load()}
 	for method, m := range s.meters { // sorted below
 		if one := m.stats(method); one.UnderWay > 0 || len(one.Ended) > 0 {
 			st.Methods = append(st.Methods, one)
 		}
 	}
-	slices.SortFunc(st.Methods, func(a, b front.MethodStats) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(st.Methods, func(a, b backend.MethodStats) int { return cmp.Compare(a.Name, b.Name) })
 	return st
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 // spaceOf returns the revised keys of a view.
-func spaceOf(view *kvstore.View) (revised.Reader, error) {
+func spaceOf(view *kvstore.View) (mvcc.Reader, error) {
 	if space := view.Revised(); space != nil {
 		return space, nil
 	}
@@ -21,35 +21,35 @@ func spaceOf(view *kvstore.View) (revised.Reader, error) {
 }
 
 // counters returns those of this node's newest view.
-func (s *Server) counters(ctx context.Context) (revised.Counters, error) {
+func (s *Server) counters(ctx context.Context) (mvcc.Counters, error) {
 	view, err := s.localView(ctx)
 	if err != nil {
-		return revised.Counters{}, err
+		return mvcc.Counters{}, err
 	}
 	defer view.Release()
 	space, err := spaceOf(view)
 	if err != nil {
-		return revised.Counters{}, err
+		return mvcc.Counters{}, err
 	}
-	return revised.ReadCounters(space)
+	return mvcc.ReadCounters(space)
 }
 
 // query answers a request that only reads.
-func (s *Server) query(ctx context.Context, q revised.Request, serializable bool) (revised.Result, error) {
+func (s *Server) query(ctx context.Context, q mvcc.Request, serializable bool) (mvcc.Result, error) {
 	return s.queryUpTo(ctx, q, serializable, int(s.answers.capacity))
 }
 
 // queryUpTo is query for an answer of up to maxBytes. A small answer is made at once. A large one waits
 // for its turn and for memory, without a view; the newer one that it then gets is as good as the first.
-func (s *Server) queryUpTo(ctx context.Context, q revised.Request, serializable bool, maxBytes int) (revised.Result, error) {
-	if err := revised.Check(q); err != nil {
-		return revised.Result{}, err
+func (s *Server) queryUpTo(ctx context.Context, q mvcc.Request, serializable bool, maxBytes int) (mvcc.Result, error) {
+	if err := mvcc.Check(q); err != nil {
+		return mvcc.Result{}, err
 	}
 	if err := callerOf(ctx).conn.answers.await(ctx); err != nil {
-		return revised.Result{}, replica.ErrBusy
+		return mvcc.Result{}, replica.ErrBusy
 	}
 	result, err := s.evaluate(ctx, q, serializable, sparedBytes)
-	if !errors.Is(err, revised.ErrResultTooLarge) {
+	if !errors.Is(err, mvcc.ErrResultTooLarge) {
 		return result, err
 	}
 	if err := s.largeReads.acquire(ctx, s.answers); err != nil {
@@ -60,25 +60,25 @@ func (s *Server) queryUpTo(ctx context.Context, q revised.Request, serializable 
 }
 
 // evaluate reads nothing for a client that has left: to ask and to cancel costs it next to nothing.
-func (s *Server) evaluate(ctx context.Context, q revised.Request, serializable bool, maxBytes int) (revised.Result, error) {
+func (s *Server) evaluate(ctx context.Context, q mvcc.Request, serializable bool, maxBytes int) (mvcc.Result, error) {
 	view, err := s.view(ctx, serializable)
 	if err != nil {
-		return revised.Result{}, err
+		return mvcc.Result{}, err
 	}
 	defer view.Release()
 	if ctx.Err() != nil {
-		return revised.Result{}, refusalOfRead(ctx.Err())
+		return mvcc.Result{}, refusalOfRead(ctx.Err())
 	}
 	if err := view.CheckRevised(callerOf(ctx).user, q); err != nil {
-		return revised.Result{}, err
+		return mvcc.Result{}, err
 	}
-	result := revised.Query(view.Revised(), q, maxBytes)
+	result := mvcc.Query(view.Revised(), q, maxBytes)
 	return result, result.Err()
 }
 
 // authorize keeps a request that will be denied out of the log, so that a client without a role can't
 // fill the disks. This node's newest view only gives the hint; the denial is a linearizable read.
-func (s *Server) authorize(ctx context.Context, request revised.Request) (denial error) {
+func (s *Server) authorize(ctx context.Context, request mvcc.Request) (denial error) {
 	if s.node.Policy().Open() {
 		return nil
 	}
@@ -96,14 +96,14 @@ func (s *Server) authorize(ctx context.Context, request revised.Request) (denial
 }
 
 // update has this node propose a request in the caller's name, and waits for its result.
-func (s *Server) update(ctx context.Context, request revised.Request) (revised.Result, error) {
-	if err := revised.Check(request); err != nil {
-		return revised.Result{}, err
+func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result, error) {
+	if err := mvcc.Check(request); err != nil {
+		return mvcc.Result{}, err
 	}
 	if err := s.authorize(ctx, request); err != nil {
-		return revised.Result{}, err
+		return mvcc.Result{}, err
 	}
-	var update command.Update = command.Revised{Request: revised.Encode(request)}
+	var update command.Update = command.Revised{Request: mvcc.Encode(request)}
 	if user := callerOf(ctx).user; user != command.Anonymous {
 		update = command.UpdateAs{User: user, Update: update}
 	}
@@ -114,7 +114,7 @@ func (s *Server) update(ctx context.Context, request revised.Request) (revised.R
 		r.Submit(proposal)
 	})
 	if err != nil {
-		return revised.Result{}, err
+		return mvcc.Result{}, err
 	}
 	result, err := kvstore.RevisedResultOf(a.Result)
 	if err != nil {

@@ -7,13 +7,13 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 var errMustWait = errors.New("the round must wait for memory")
 
 // isSmall tries a round on copies of the watchers.
-func isSmall(marked []*watcher, space revised.Reader) bool {
+func isSmall(marked []*watcher, space mvcc.Reader) bool {
 	left := sparedBytes
 	for _, w := range marked {
 		trial := w.Watcher
@@ -27,7 +27,7 @@ func isSmall(marked []*watcher, space revised.Reader) bool {
 
 // smallValues fails at the first value that is too large for a small round, so that a trial doesn't copy it.
 type smallValues struct {
-	revised.Reader
+	mvcc.Reader
 	err error
 }
 
@@ -38,16 +38,16 @@ func (r *smallValues) admits(value []byte) bool {
 	return r.err == nil
 }
 
-// Get implements revised.Reader.
+// Get implements mvcc.Reader.
 func (r *smallValues) Get(key string) ([]byte, bool) {
 	value, found := r.Reader.Get(key)
 	return value, found && r.admits(value)
 }
 
-// Ascend implements revised.Reader.
+// Ascend implements mvcc.Reader.
 func (r *smallValues) Ascend(from, to string, visit func(key string, value []byte) bool) {
 	r.Reader.Ascend(from, to, func(key string, value []byte) bool { return r.admits(value) && visit(key, value) })
 }
 
-// Err implements revised.Reader.
+// Err implements mvcc.Reader.
 func (r *smallValues) Err() error { return cmp.Or(r.err, r.Reader.Err()) }

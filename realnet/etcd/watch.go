@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 // noWatcher is the id in a response to a whole stream, and in the refusal of a watcher.
@@ -24,12 +24,12 @@ var (
 
 // watcher is one of a stream's watchers. It has a cursor and no queue.
 type watcher struct {
-	revised.Watcher
+	mvcc.Watcher
 	id                 int64
 	fragment, progress bool  // the client takes a response in parts; it wants to hear of progress
 	compactedAtStart   int64 // the oldest revision that could be read when it began
-	subscription       *revised.Subscription
-	quiet              revised.Quiet // from the last poll
+	subscription       *mvcc.Subscription
+	quiet              mvcc.Quiet // from the last poll
 
 	marked      bool // it is in watchStream.marked; under hub.mu
 	toldLately  bool // it got events in this period of progress
@@ -37,7 +37,7 @@ type watcher struct {
 }
 
 func newWatcher(r *pb.WatchCreateRequest) *watcher {
-	w := &watcher{id: r.WatchId, fragment: r.Fragment, progress: r.ProgressNotify, Watcher: revised.Watcher{
+	w := &watcher{id: r.WatchId, fragment: r.Fragment, progress: r.ProgressNotify, Watcher: mvcc.Watcher{
 		Span: spanOf(r.Key, r.RangeEnd), Previous: r.PrevKv, Cursor: r.StartRevision - 1,
 		NoPut: slices.Contains(r.Filters, pb.WatchCreateRequest_NOPUT), NoDelete: slices.Contains(r.Filters, pb.WatchCreateRequest_NODELETE)}}
 	if w.Span.Key == "" {
@@ -59,7 +59,7 @@ func (ws *watchStream) create(r *pb.WatchCreateRequest) (*pb.WatchResponse, erro
 	if err != nil {
 		return nil, err
 	}
-	counters, err := revised.ReadCounters(space)
+	counters, err := mvcc.ReadCounters(space)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func (ws *watchStream) create(r *pb.WatchCreateRequest) (*pb.WatchResponse, erro
 }
 
 // admit adds a watcher to the stream, or says why not.
-func (ws *watchStream) admit(w *watcher, r *pb.WatchCreateRequest, view *kvstore.View, space revised.Reader) (reason string) {
+func (ws *watchStream) admit(w *watcher, r *pb.WatchCreateRequest, view *kvstore.View, space mvcc.Reader) (reason string) {
 	switch s := ws.server; {
 	case r.StartRevision < 0:
 		return rpctypes.ErrCompacted.Error()
@@ -100,7 +100,7 @@ func (ws *watchStream) admit(w *watcher, r *pb.WatchCreateRequest, view *kvstore
 }
 
 func (ws *watchStream) mayRead(view *kvstore.View, w *watcher) bool {
-	return view.CheckRevised(ws.caller.user, revised.Range{Span: w.Span}) == nil
+	return view.CheckRevised(ws.caller.user, mvcc.Range{Span: w.Span}) == nil
 }
 
 // cancel ends a watcher, and returns the response that says so.
@@ -112,7 +112,7 @@ func (ws *watchStream) cancel(w *watcher, revision int64) *pb.WatchResponse {
 
 // next reads a watcher's next batch, and returns the response for it; nil if there is nothing to say. The
 // role is checked on the same view, so no event gets past its revocation.
-func (ws *watchStream) next(w *watcher, view *kvstore.View, space revised.Reader, maxBytes int) (*pb.WatchResponse, revised.Batch, error) {
+func (ws *watchStream) next(w *watcher, view *kvstore.View, space mvcc.Reader, maxBytes int) (*pb.WatchResponse, mvcc.Batch, error) {
 	batch, err := w.Next(space, w.quiet, maxBytes)
 	var response *pb.WatchResponse
 	switch {
@@ -133,9 +133,9 @@ func (ws *watchStream) next(w *watcher, view *kvstore.View, space revised.Reader
 
 // dropCompacted takes out the previous values that were compacted before the watcher began, though the store
 // still has them. Kubernetes counts on that to refuse a watch from before a compaction.
-func (w *watcher) dropCompacted(events []revised.Event) {
+func (w *watcher) dropCompacted(events []mvcc.Event) {
 	for i := 0; i < len(events) && events[i].Entry.ModRevision <= w.compactedAtStart; i++ {
-		events[i].Previous = revised.Entry{}
+		events[i].Previous = mvcc.Entry{}
 	}
 }
 

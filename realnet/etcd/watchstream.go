@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 const (
@@ -213,7 +213,7 @@ func (ws *watchStream) read(marked []*watcher, onlySmall bool) (responses []*pb.
 		return nil, errMustWait
 	}
 	var again []*watcher
-	var batch revised.Batch
+	var batch mvcc.Batch
 	for left := roundBytes; left > 0 && len(marked) > 0; marked = marked[1:] {
 		w, response := marked[0], (*pb.WatchResponse)(nil)
 		if response, batch, err = ws.next(w, view, space, left); err != nil {

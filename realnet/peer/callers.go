@@ -3,7 +3,7 @@ package peer
 import (
 	"time"
 
-	"github.com/openvstorage/arakoon-go/realnet/handshake"
+	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
 
 // addCaller registers an incoming connection in the peer's name until removeCaller, or returns why it

@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/handshake"
-	"github.com/openvstorage/arakoon-go/realnet/route"
+	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
+	"github.com/openvstorage/arakoon-go/realnet/peer/internal/route"
 )
 
 // link is an outgoing connection whose handshake has succeeded.

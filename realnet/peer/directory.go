@@ -5,8 +5,8 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/address"
-	"github.com/openvstorage/arakoon-go/realnet/handshake"
-	"github.com/openvstorage/arakoon-go/realnet/route"
+	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
+	"github.com/openvstorage/arakoon-go/realnet/peer/internal/route"
 )
 
 // Directory is what the Replica knows of the other nodes. It never changes once it is handed over.

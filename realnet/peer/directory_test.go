@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet/route"
+	"github.com/openvstorage/arakoon-go/realnet/peer/internal/route"
 )
 
 func TestDirectory_ARemovedNodeIsNoLongerDialled(t *testing.T) {

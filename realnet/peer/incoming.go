@@ -7,7 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/frame"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/route"
+	"github.com/openvstorage/arakoon-go/realnet/peer/internal/route"
 )
 
 // Limits of an unproven connection: one that has not yet sent a message for this node's present

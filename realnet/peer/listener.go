@@ -13,9 +13,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/handshake"
-	"github.com/openvstorage/arakoon-go/realnet/route"
-	"github.com/openvstorage/arakoon-go/realnet/tlsport"
+	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
+	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
+	"github.com/openvstorage/arakoon-go/realnet/peer/internal/route"
 )
 
 // closeOnDone closes conn when ctx ends, until the returned function is called.
@@ -117,7 +117,7 @@ func TLSRefusal() []byte { return handshake.AppendWelcome(nil, 0, reasonTLS) }
 // checkCertificate refuses an encrypted connection unless its certificate is that of the node in whose
 // name it speaks. Otherwise any user, or any one node, could forge the messages of all nodes.
 func checkCertificate(conn net.Conn, from string) *rejection {
-	c := tlsport.Describe(conn)
+	c := tlslistener.Describe(conn)
 	if e, wrong := errors.AsType[*certs.Error](c.Identity.CheckNode(from)); wrong && c.Encrypted {
 		return &rejection{"refused a peer: " + guard.Cause(e.Mistake.String()), e.Detail + ". Next: " + e.Mistake.Next()}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/frame"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/route"
+	"github.com/openvstorage/arakoon-go/realnet/peer/internal/route"
 )
 
 // Peer is this node's state for one other node: goroutines that dial it (dialer.go), a queue of

@@ -12,7 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/handshake"
+	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
 
 // Times of the peer transport.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet/handshake"
+	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
 
 // clusterVersion is the version that the cluster speaks, as far as this node knows. A peer

@@ -41,7 +41,7 @@
 //
 // # Reading the code
 //
-//	program ─► client ─► conn ─► network ─► conn ─► realnet/service ─► process ─► sim/cluster
+//	program ─► client ─► conn ─► network ─► conn ─► realnet/native ─► process ─► sim/internal/cluster
 //	                                │                                                  │
 //	                             history            loop: one goroutine runs the world ┘
 //

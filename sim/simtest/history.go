@@ -10,9 +10,9 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/model"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
-	"github.com/openvstorage/arakoon-go/sim/choice"
-	"github.com/openvstorage/arakoon-go/sim/cluster"
-	"github.com/openvstorage/arakoon-go/sim/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
 // history is what the clients have sent and seen, read from their connections. So a call that the client

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/sim/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
 // loop lets the world and the goroutines take turns. The world runs only while all goroutines wait, and

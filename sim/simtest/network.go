@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/sim/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
 var (

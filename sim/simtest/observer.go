@@ -6,7 +6,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/sim/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
 // observer implements cluster.Observer. The simulator's own checks are about Arakoon, and take most of

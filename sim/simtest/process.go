@@ -10,13 +10,13 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/kvstore/access"
-	changes "github.com/openvstorage/arakoon-go/kvstore/history"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	changes "github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/service"
-	"github.com/openvstorage/arakoon-go/sim/cluster"
-	"github.com/openvstorage/arakoon-go/sim/oracle"
+	"github.com/openvstorage/arakoon-go/realnet/native"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
 // node is a simulated machine.
@@ -35,13 +35,13 @@ func (n *node) address() string { return net.JoinHostPort(n.name, strconv.Itoa(c
 func (n *node) running() bool { return n.Up && n.Replica != nil }
 
 // process is one process of a node, with production's service for clients in front of it. It implements
-// service.Backend, and the service's net.Listener.
+// native.Backend, and the service's net.Listener.
 type process struct {
 	c         *Cluster
 	node      *node
 	replica   *replica.Replica
 	store     *kvstore.Store
-	service   *service.Service
+	service   *native.Service
 	published replica.Freshness // as the service was last told
 
 	accepted chan net.Conn
@@ -68,10 +68,10 @@ func (c *Cluster) followProcesses() {
 func (c *Cluster) startProcess(n *node) {
 	p := &process{c: c, node: n, replica: n.Replica, store: n.Machine.Store, accepted: make(chan net.Conn), closed: make(chan struct{})}
 	log := slog.New(slog.DiscardHandler)
-	cfg := service.Config{ClusterID: oracle.ClusterID, Name: n.name, Functions: c.cfg.Functions, Log: log, Audit: guard.NewAudit(log),
+	cfg := native.Config{ClusterID: oracle.ClusterID, Name: n.name, Functions: c.cfg.Functions, Log: log, Audit: guard.NewAudit(log),
 		Singleton: func() bool { return c.cfg.Nodes == 1 }, Members: p.members}
 	cfg.Limits.SetDefaults()
-	p.service = service.New(cfg, p, []net.Listener{p})
+	p.service = native.New(cfg, p, []net.Listener{p})
 	n.process, n.dark = p, false
 	c.wake(p.service.Start)
 }
@@ -94,7 +94,7 @@ func (c *Cluster) answered(n *cluster.Node, a replica.Answer) {
 			callback(a)
 		} else if p.alive() { // else its disk can't be read any more
 			c.history.answering = a.Instance
-			service.DeliverAnswers([]replica.Answer{a})
+			native.DeliverAnswers([]replica.Answer{a})
 		}
 	})
 }
@@ -110,8 +110,8 @@ func (p *process) call(f func(*replica.Replica, core.Time)) {
 	})
 }
 
-// Submit implements service.Backend.
-func (p *process) Submit(calls []*service.Call) error {
+// Submit implements native.Backend.
+func (p *process) Submit(calls []*native.Call) error {
 	p.call(func(r *replica.Replica, _ core.Time) {
 		for _, call := range calls {
 			call.HandTo(r)
@@ -120,64 +120,64 @@ func (p *process) Submit(calls []*service.Call) error {
 	return nil
 }
 
-// Admit implements service.Backend.
+// Admit implements native.Backend.
 func (p *process) Admit(update []byte) error { return p.replica.Admit(update) }
 
-// Reads implements service.Backend.
+// Reads implements native.Backend.
 func (p *process) Reads() *replica.ReadView { return p.replica.Reads() }
 
-// History implements service.Backend.
+// History implements native.Backend.
 func (p *process) History() *changes.History { return p.store.History() }
 
-// Clock implements service.Backend.
+// Clock implements native.Backend.
 func (p *process) Clock() core.Time {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
 	return p.node.Clk.At(p.c.now())
 }
 
-// Status implements service.Backend.
+// Status implements native.Backend.
 func (p *process) Status() replica.Status {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
 	return p.replica.Status(p.node.Clk.At(p.c.now()))
 }
 
-// Version implements service.Backend.
+// Version implements native.Backend.
 func (p *process) Version() byte { return core.Version }
 
-// Policy implements service.Backend.
-func (p *process) Policy() *access.Policy { return p.store.Policy() }
+// Policy implements native.Backend.
+func (p *process) Policy() *auth.Policy { return p.store.Policy() }
 
-// PolicyPending implements service.Backend. Only a node with TLS waits for its policy.
+// PolicyPending implements native.Backend. Only a node with TLS waits for its policy.
 func (p *process) PolicyPending() bool { return false }
 
-// DropMaster implements service.Backend.
+// DropMaster implements native.Backend.
 func (p *process) DropMaster(done func(error)) { p.order(cluster.DropMaster, nil, done) }
 
-// Checkpoint implements service.Backend.
+// Checkpoint implements native.Backend.
 func (p *process) Checkpoint(done func(error)) { p.order(cluster.CheckpointNow, nil, done) }
 
-// Collapse implements service.Backend.
+// Collapse implements native.Backend.
 func (p *process) Collapse(keep int, step func(replica.Progress), done func(error)) {
 	p.order(cluster.Collapse(keep), step, done)
 }
 
-// Shrink implements service.Backend.
+// Shrink implements native.Backend.
 func (p *process) Shrink(done func(error)) {
 	p.order(func(r *replica.Replica, _ core.Time, tag any) { r.Shrink(tag) }, nil, done)
 }
 
-// BeginMaintenance implements service.Backend.
+// BeginMaintenance implements native.Backend.
 func (p *process) BeginMaintenance() (end func()) {
 	p.call(func(r *replica.Replica, now core.Time) { r.Maintenance(now, true) })
 	return func() { p.call(func(r *replica.Replica, now core.Time) { r.Maintenance(now, false) }) }
 }
 
-// WriteHead implements service.Backend. A simulated node has no head.db.
+// WriteHead implements native.Backend. A simulated node has no head.db.
 func (p *process) WriteHead(<-chan struct{}, func(float64)) error { return nil }
 
-// Backup implements service.Backend. The client has no call that asks for one.
+// Backup implements native.Backend. The client has no call that asks for one.
 func (p *process) Backup(<-chan struct{}) (int64, io.ReadCloser, error) {
 	return 0, nil, errors.New("a simulated node makes no backups")
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/openvstorage/arakoon-go/sim/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
 // transcript returns a line for each request of a run, and at the end the hash over all events of the

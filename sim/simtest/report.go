@@ -14,8 +14,8 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/model"
-	"github.com/openvstorage/arakoon-go/sim/page"
-	"github.com/openvstorage/arakoon-go/sim/timeline"
+	"github.com/openvstorage/arakoon-go/sim/internal/page"
+	"github.com/openvstorage/arakoon-go/sim/internal/timeline"
 )
 
 // story is what has happened to the cluster and its clients, in words.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/sim/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
 // Config says how a test is run. The zero value is 20 seeds on three nodes, with all kinds of faults.

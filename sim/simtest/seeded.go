@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/sim/choice"
-	"github.com/openvstorage/arakoon-go/sim/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
 // Faults is a set of the kinds of faults that a seed injects.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
 // The spec hands batches to the disk, one at a time, and says at a restart what

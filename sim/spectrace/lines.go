@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
 // Units is how many units of the spec's time a lease period has; the drift

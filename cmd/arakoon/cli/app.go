@@ -13,7 +13,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // app is one run of the command.
@@ -92,7 +92,7 @@ func (e *silentError) Error() string { return e.err.Error() }
 func (e *silentError) Unwrap() error { return e.err }
 
 // warn prints what a configuration file says without effect.
-func (a *app) warn(warnings []ini.Warning) {
+func (a *app) warn(warnings []config.Warning) {
 	for _, w := range warnings {
 		fmt.Fprintln(a.stderr, "warning: "+w.String())
 	}

@@ -9,12 +9,12 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/offline"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/realnet"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
@@ -79,7 +79,7 @@ func checkImprovement(head string, next offline.Store, force bool) error {
 }
 
 // collapseUpTo has the node remove the files of its log before the one with instance i.
-func (a *app) collapseUpTo(call *arakoonInvocation, n *ini.Node, i core.Instance) error {
+func (a *app) collapseUpTo(call *arakoonInvocation, n *config.Node, i core.Instance) error {
 	d, err := offline.Open(n.TLogDir, n.TLXDir)
 	if err != nil {
 		return err
@@ -123,11 +123,11 @@ const inspectTries = 3
 
 // inspectCluster saves and dumps the store of every node with data, and prints how to compare them.
 func (a *app) inspectCluster(call *arakoonInvocation) error {
-	cfg, _, err := ini.Load(call.config)
+	cfg, _, err := config.Load(call.config)
 	if err != nil {
 		return err
 	}
-	nodes := slices.DeleteFunc(cfg.Nodes, func(n ini.Node) bool { return n.Witness })
+	nodes := slices.DeleteFunc(cfg.Nodes, func(n config.Node) bool { return n.Witness })
 	instances := make([]core.Instance, len(nodes))
 	dumps := make([]string, len(nodes))
 	for try := 0; try == 0 || try < inspectTries && slices.Min(instances) != slices.Max(instances); try++ {

@@ -10,10 +10,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/offline"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -38,8 +38,8 @@ func (a *app) runArakoonNode(call *arakoonInvocation, args []string) int {
 }
 
 // loadNode reads the file, and refuses a node that can't start with it.
-func loadNode(config, name string) (*ini.Config, *ini.Node, error) {
-	cfg, _, err := ini.Load(config)
+func loadNode(path, name string) (*config.Config, *config.Node, error) {
+	cfg, _, err := config.Load(path)
 	if err != nil {
 		return nil, nil, problem(err)
 	}

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/benchmark"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/configfile"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/legacybench"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // arakoonInvocation is what Arakoon's own arguments ask for.
@@ -30,7 +30,7 @@ type arakoonInvocation struct {
 	sourceNode                      string
 	without                         []string
 	force, inPlace                  bool
-	benchmark                       benchmark.Options
+	benchmark                       legacybench.Options
 	tls                             certs.Paths
 	tlsVersion                      uint16 // the lowest; 0: the configuration's
 }
@@ -140,7 +140,7 @@ func (c *arakoonInvocation) number(k int) int {
 }
 
 // overrideTLS puts the options about TLS in place of the configuration's.
-func (c *arakoonInvocation) overrideTLS(cfg *ini.Config) error {
+func (c *arakoonInvocation) overrideTLS(cfg *config.Config) error {
 	cfg.TLS.Protocol.MinVersion = cmp.Or(c.tlsVersion, cfg.TLS.Protocol.MinVersion)
 	return overrideTLS(cfg, c.tls)
 }

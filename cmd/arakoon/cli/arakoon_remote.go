@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -31,11 +31,11 @@ func (a *app) remoteAction(ctx context.Context, call *arakoonInvocation) error {
 	if err != nil {
 		return err
 	}
-	cfg := &ini.Config{ClusterID: args[0], TLS: ini.TLS{AnyNode: true}}
+	cfg := &config.Config{ClusterID: args[0], TLS: config.TLS{AnyNode: true}}
 	if err := call.overrideTLS(cfg); err != nil {
 		return err
 	}
-	r, err := dialRemote(ctx, cfg, &ini.Node{Name: args[1] + ":" + args[2], IPs: []string{args[1]}, ClientPort: port}, arakoonTimeout)
+	r, err := dialRemote(ctx, cfg, &config.Node{Name: args[1] + ":" + args[2], IPs: []string{args[1]}, ClientPort: port}, arakoonTimeout)
 	if err != nil {
 		return err
 	}

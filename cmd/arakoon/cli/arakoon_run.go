@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/benchmark"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/legacybench"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // How long Arakoon's own client actions wait.
@@ -114,7 +114,7 @@ func (a *app) arakoonAction(ctx context.Context, call *arakoonInvocation, out io
 	}
 	defer func() { _ = c.Close() }() // the answer is there already
 	if call.action == "--benchmark" {
-		return benchmark.Run(ctx, c, call.benchmark, a.stdout)
+		return legacybench.Run(ctx, c, call.benchmark, a.stdout)
 	}
 	timeout := arakoonTimeout
 	if call.action == "--who-master" || node != "" {
@@ -128,7 +128,7 @@ func (a *app) arakoonAction(ctx context.Context, call *arakoonInvocation, out io
 
 // cluster returns the nodes that the action talks to: the cluster of the configuration, or the one
 // node that the arguments name by address.
-func (c *arakoonInvocation) cluster() (cfg *ini.Config, node string, err error) {
+func (c *arakoonInvocation) cluster() (cfg *config.Config, node string, err error) {
 	if c.action == "--ping" {
 		// Arakoon's order of arguments: cluster_id ip port.
 		const only = "node"
@@ -139,7 +139,7 @@ func (c *arakoonInvocation) cluster() (cfg *ini.Config, node string, err error) 
 		cfg.TLS.AnyNode = true
 		return cfg, only, c.overrideTLS(cfg)
 	}
-	if cfg, _, err = ini.LoadClient(c.config); err != nil {
+	if cfg, _, err = config.LoadClient(c.config); err != nil {
 		return nil, "", err
 	}
 	return cfg, "", c.overrideTLS(cfg)

@@ -9,12 +9,12 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/offline"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
@@ -176,7 +176,7 @@ func verifyStore(w io.Writer, f storeFile) error {
 }
 
 // walkRevised reads what can be read of a store's second tree, and reports each damaged page once.
-func walkRevised(f storeFile, damaged func(error)) revised.Walk {
+func walkRevised(f storeFile, damaged func(error)) mvcc.Walk {
 	enough, reported := errors.New("enough"), map[string]bool{}
 	return func(visit func(key string, value []byte) bool) error {
 		err := tree.RescueSecond(f, f.name, func(key, value []byte) error {

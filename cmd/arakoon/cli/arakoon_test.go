@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // TestArakoonOptionsAreWhole: each option has either a meaning or a reason why
@@ -54,7 +54,7 @@ func TestParseArakoonTurnsTLSOn(t *testing.T) {
 	require.NoError(t, err)
 	cfg, _, err := call.cluster()
 	require.NoError(t, err)
-	require.Equal(t, ini.TLS{CA: "ca", Cert: "c", Key: "k", Service: true, AnyNode: true}, cfg.TLS)
+	require.Equal(t, config.TLS{CA: "ca", Cert: "c", Key: "k", Service: true, AnyNode: true}, cfg.TLS)
 }
 
 func TestArakoonFormIsToldByTheFirstArgument(t *testing.T) {

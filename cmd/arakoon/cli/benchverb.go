@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/bench"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
 func (a *app) benchVerb() *cobra.Command {
-	var p bench.Plan
+	var p load.Plan
 	c := &cobra.Command{
 		Use:   "bench [LOAD...]",
 		Short: "measure the cluster: requests per second, and how long they take",
@@ -37,10 +37,10 @@ any answer; UNKNOWN counts updates that lost their answer, as when the master ch
   arakoon bench sequences ranges --clients 16 --prefix app/bench/ -o json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				p.Kinds = []bench.Kind{bench.Updates, bench.Reads}
+				p.Kinds = []load.Kind{load.Updates, load.Reads}
 			}
 			for _, kind := range args {
-				p.Kinds = append(p.Kinds, bench.Kind(kind))
+				p.Kinds = append(p.Kinds, load.Kind(kind))
 			}
 			return a.bench(cmd.Context(), &p)
 		},
@@ -59,7 +59,7 @@ any answer; UNKNOWN counts updates that lost their answer, as when the master ch
 const benchPrefix = "arakoon-bench/"
 
 // bench prints when the keys are gone, since a closed pipe ends the process.
-func (a *app) bench(ctx context.Context, p *bench.Plan) error {
+func (a *app) bench(ctx context.Context, p *load.Plan) error {
 	prefix, err := a.key(p.Prefix)
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func (a *app) bench(ctx context.Context, p *bench.Plan) error {
 	if leftover != "" {
 		a.advise([]string{"its keys may still be there; remove them with: arakoon delete-prefix " + a.show([]byte(leftover))})
 	}
-	if errors.Is(err, bench.ErrWrong) {
+	if errors.Is(err, load.ErrWrong) {
 		err = fmt.Errorf("%w: %w; unless another client has changed that key, compare the nodes with arakoon status", errIntegrity, err)
 	}
 	if len(results) == 0 {
@@ -93,7 +93,7 @@ func (a *app) progressInPlace(line string) {
 	}
 }
 
-func (a *app) printBench(p *bench.Plan, results []bench.Result) error {
+func (a *app) printBench(p *load.Plan, results []load.Result) error {
 	t := a.table("LOAD", "CLIENTS", "ANSWERS", "PER SECOND", "P50 MS", "P90 MS", "P99 MS", "P99.9 MS", "MAX MS", "STALL MS", "UNKNOWN")
 	var list []object
 	for _, r := range results {

@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // clusterVerbs look at a cluster and act on it.
@@ -36,7 +36,7 @@ the exit code is 5.`,
   arakoon who-master --timeout 1s || echo "no master"`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *ini.Config) error {
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
 				name, err := c.WhoMaster(ctx)
 				if err != nil {
 					return err
@@ -75,7 +75,7 @@ func (a *app) pingVerb() *cobra.Command {
 		Example: `  arakoon ping
   arakoon ping arakoon_1 --timeout 1s`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withMembers(cmd.Context(), args, func(ctx context.Context, c *client.Client, cfg *ini.Config) error {
+			return a.withMembers(cmd.Context(), args, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
 				if len(args) == 0 {
 					args = cfg.Names()
 				}
@@ -153,7 +153,7 @@ exit code is 5.`,
   arakoon status --output json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withSurvey(cmd.Context(), nil, func(ctx context.Context, c *client.Client, cfg *ini.Config, s *members.Survey) error {
+			return a.withSurvey(cmd.Context(), nil, func(ctx context.Context, c *client.Client, cfg *config.Config, s *members.Survey) error {
 				nodes, err := chosenNodes(cfg, nil)
 				if err != nil {
 					return err
@@ -174,7 +174,7 @@ type nodeStatus struct {
 }
 
 // nodeStatuses asks nodes, all at once. Brief answers have no digests.
-func nodeStatuses(ctx context.Context, c *client.Client, cfg *ini.Config, nodes []*ini.Node, brief bool) []nodeStatus {
+func nodeStatuses(ctx context.Context, c *client.Client, cfg *config.Config, nodes []*config.Node, brief bool) []nodeStatus {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
 	all := make([]nodeStatus, len(nodes))
@@ -182,7 +182,7 @@ func nodeStatuses(ctx context.Context, c *client.Client, cfg *ini.Config, nodes 
 	for i, n := range nodes {
 		wg.Go(func() {
 			all[i] = statusOf(ctx, cfg, n, brief)
-			if errors.Is(all[i].err, adminport.ErrOwnMachine) || errors.Is(all[i].err, adminport.ErrNone) {
+			if errors.Is(all[i].err, adminclient.ErrOwnMachine) || errors.Is(all[i].err, adminclient.ErrNone) {
 				all[i] = askStatus(ctx, c, n.Name)
 			}
 			all[i].page.Name = n.Name
@@ -194,12 +194,12 @@ func nodeStatuses(ctx context.Context, c *client.Client, cfg *ini.Config, nodes 
 
 // statusOf asks the admin port. A node that needs too long to read its state for the
 // digest is there all the same.
-func statusOf(ctx context.Context, cfg *ini.Config, n *ini.Node, brief bool) nodeStatus {
-	page, err := adminport.Status(ctx, cfg, n, true)
+func statusOf(ctx context.Context, cfg *config.Config, n *config.Node, brief bool) nodeStatus {
+	page, err := adminclient.Status(ctx, cfg, n, true)
 	if err != nil || brief {
 		return nodeStatus{page, err == nil, err}
 	}
-	if page, err := adminport.Status(ctx, cfg, n, false); err == nil {
+	if page, err := adminclient.Status(ctx, cfg, n, false); err == nil {
 		return nodeStatus{page, true, nil}
 	}
 	return nodeStatus{page, true, nil}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -49,10 +49,10 @@ func arakoonNames(t *testing.T) map[string][]string {
 func refusedByCode(kind, name string) (why string, known bool) {
 	switch kind {
 	case "option":
-		places := map[ini.Place]string{ini.PlaceGlobal: "global", ini.PlaceNode: "node", ini.PlaceLog: "log", ini.PlaceBatch: "batch", ini.PlaceNursery: "nursery"}
-		k := slices.IndexFunc(ini.Options, func(o ini.Option) bool { return places[o.Place]+"."+o.Key == name })
-		if k >= 0 && ini.Options[k].Effect == ini.Inert {
-			why = ini.Options[k].Meaning
+		places := map[config.Place]string{config.PlaceGlobal: "global", config.PlaceNode: "node", config.PlaceLog: "log", config.PlaceBatch: "batch", config.PlaceNursery: "nursery"}
+		k := slices.IndexFunc(config.Options, func(o config.Option) bool { return places[o.Place]+"."+o.Key == name })
+		if k >= 0 && config.Options[k].Effect == config.Inert {
+			why = config.Options[k].Meaning
 		}
 		return why, k >= 0
 	case "verb":
@@ -140,7 +140,7 @@ func systemTestsTable(t *testing.T, tests []string) string {
 }
 
 // TestCompatibilityPageIsCompleteAndCurrent wants one verdict for each of Arakoon's names, and none for
-// another name. cmd/tidy sees to it that the tests exist which the page names.
+// another name. cmd/internal/archcheck sees to it that the tests exist which the page names.
 func TestCompatibilityPageIsCompleteAndCurrent(t *testing.T) {
 	names := arakoonNames(t)
 	for kind, count := range map[string]int{"option": 68, "verb": 80 + 2, "command": 48, "statistic": 30, "system": 182} {

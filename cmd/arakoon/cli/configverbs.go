@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/configfile"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/tlssetup"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 func (a *app) initVerb() *cobra.Command {
@@ -70,7 +70,7 @@ func (a *app) initCluster(c configfile.Cluster, args []string) (err error) {
 
 // askForCluster fills in what no flag has said, and returns the nodes.
 func (a *app) askForCluster(c *configfile.Cluster) (nodes []string, err error) {
-	in := bufio.NewReader(io.LimitReader(a.input(), ini.MaxFileBytes))
+	in := bufio.NewReader(io.LimitReader(a.input(), config.MaxFileBytes))
 	ask := func(question string, answer *string) {
 		if *answer == "" && err == nil {
 			fmt.Fprint(a.stderr, question)
@@ -103,7 +103,7 @@ func parseNodes(args []string) (nodes []configfile.Node, err error) {
 
 // printWritten tells which nodes a file has now, and the next steps.
 func (a *app) printWritten(path string, next ...string) error {
-	cfg, _, err := ini.LoadClient(path)
+	cfg, _, err := config.LoadClient(path)
 	if err != nil {
 		return err
 	}
@@ -207,7 +207,7 @@ would start with warnings, and else the one with which it would refuse to.`,
 }
 
 func (a *app) configCheck(path, node string) error {
-	cfg, warnings, err := ini.Load(path)
+	cfg, warnings, err := config.Load(path)
 	findings := []string{}
 	for _, w := range warnings {
 		findings = append(findings, w.String())
@@ -236,7 +236,7 @@ func (a *app) configCheck(path, node string) error {
 
 // checkNodes checks the directories of the named node, if one is named, and the certificates of that node or
 // else of all whose keys are on this machine. It returns what a node would start in spite of.
-func checkNodes(cfg *ini.Config, name string) (findings []string, err error) {
+func checkNodes(cfg *config.Config, name string) (findings []string, err error) {
 	if name != "" {
 		if _, err := nodeToRun(cfg, name); err != nil {
 			return nil, err
@@ -257,7 +257,7 @@ func checkNodes(cfg *ini.Config, name string) (findings []string, err error) {
 	return findings, nil
 }
 
-func checkCertificate(findings []string, cfg *ini.Config, n *ini.Node) ([]string, error) {
+func checkCertificate(findings []string, cfg *config.Config, n *config.Node) ([]string, error) {
 	files, err := certs.Open(certs.Paths{CA: cfg.TLS.CA, Cert: n.TLSCert, Key: n.TLSKey}, n.Name)
 	if err != nil {
 		return findings, &refusal{refuseConfigured, withFileAdvice(fmt.Errorf("certificate of node %s: %w", n.Name, err))}

@@ -9,18 +9,18 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/configfile"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // configPath is the file that was named, or else the first that is found; "" if there is none.
 func (a *app) configPath() string { return cmp.Or(a.flags.config, configfile.ForClient()) }
 
 // clientConfig returns the cluster, and how to connect to it.
-func (a *app) clientConfig() (*ini.Config, error) {
+func (a *app) clientConfig() (*config.Config, error) {
 	cfg, err := a.findCluster()
 	if err != nil {
 		return nil, err
@@ -29,7 +29,7 @@ func (a *app) clientConfig() (*ini.Config, error) {
 }
 
 // overrideTLS puts files of the command line in place of the configuration's.
-func overrideTLS(cfg *ini.Config, files certs.Paths) error {
+func overrideTLS(cfg *config.Config, files certs.Paths) error {
 	t := &cfg.TLS
 	if files.CA != "" {
 		t.CA, t.Service = files.CA, true
@@ -50,7 +50,7 @@ func overrideTLS(cfg *ini.Config, files certs.Paths) error {
 }
 
 // findCluster lets flags count before the environment, and both before the files in the usual places.
-func (a *app) findCluster() (*ini.Config, error) {
+func (a *app) findCluster() (*config.Config, error) {
 	endpoints := a.flags.endpoints
 	if e := os.Getenv(envEndpoints); len(endpoints) == 0 && a.flags.config == "" && e != "" {
 		endpoints = strings.Split(e, ",")
@@ -62,7 +62,7 @@ func (a *app) findCluster() (*ini.Config, error) {
 	if path == "" {
 		return nil, &usageError{"which cluster? Give --config FILE, or --cluster ID with --endpoints NODE=HOST:PORT,...; arakoon server starts one here"}
 	}
-	cfg, warnings, err := ini.LoadClient(path)
+	cfg, warnings, err := config.LoadClient(path)
 	a.warn(warnings)
 	if id := a.flags.cluster; err == nil && id != "" && id != os.Getenv(envCluster) && id != cfg.ClusterID {
 		return nil, &usageError{fmt.Sprintf("--cluster %s: %s is of cluster %s; give the --endpoints of %[1]s, or its --config", id, path, cfg.ClusterID)}
@@ -71,11 +71,11 @@ func (a *app) findCluster() (*ini.Config, error) {
 }
 
 // fromEndpoints makes a configuration of the flags.
-func fromEndpoints(cluster string, endpoints []string) (*ini.Config, error) {
+func fromEndpoints(cluster string, endpoints []string) (*config.Config, error) {
 	if cluster == "" {
 		return nil, &usageError{"--endpoints needs the cluster id: --cluster ID"}
 	}
-	cfg := &ini.Config{ClusterID: cluster}
+	cfg := &config.Config{ClusterID: cluster}
 	for _, e := range endpoints {
 		name, address, found := strings.Cut(e, "=")
 		host, port, err := net.SplitHostPort(address)
@@ -83,13 +83,13 @@ func fromEndpoints(cluster string, endpoints []string) (*ini.Config, error) {
 		if !found || name == "" || err != nil || perr != nil {
 			return nil, &usageError{fmt.Sprintf("--endpoints %s: write NODE=HOST:PORT, with the node's name as in its configuration", e)}
 		}
-		cfg.Nodes = append(cfg.Nodes, ini.Node{Name: name, IPs: []string{host}, ClientPort: int(number)})
+		cfg.Nodes = append(cfg.Nodes, config.Node{Name: name, IPs: []string{host}, ClientPort: int(number)})
 	}
 	return cfg, nil
 }
 
 // newClient connects to the cluster of cfg.
-func (a *app) newClient(cfg *ini.Config) (*client.Client, error) {
+func (a *app) newClient(cfg *config.Config) (*client.Client, error) {
 	d, err := cfg.ClientDialer()
 	if err != nil {
 		return nil, err
@@ -106,8 +106,8 @@ func (a *app) newClient(cfg *ini.Config) (*client.Client, error) {
 }
 
 // withClient runs f with a client of the cluster, within the time-out.
-func (a *app) withClient(ctx context.Context, f func(ctx context.Context, c *client.Client, cfg *ini.Config) error) error {
-	return a.withConnection(func(c *client.Client, cfg *ini.Config) error {
+func (a *app) withClient(ctx context.Context, f func(ctx context.Context, c *client.Client, cfg *config.Config) error) error {
+	return a.withConnection(func(c *client.Client, cfg *config.Config) error {
 		ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
 		defer cancel()
 		return f(ctx, c, cfg)
@@ -115,7 +115,7 @@ func (a *app) withClient(ctx context.Context, f func(ctx context.Context, c *cli
 }
 
 // withConnection runs f with a client of the cluster. The time-out is for f to count.
-func (a *app) withConnection(f func(c *client.Client, cfg *ini.Config) error) error {
+func (a *app) withConnection(f func(c *client.Client, cfg *config.Config) error) error {
 	cfg, err := a.clientConfig()
 	if err != nil {
 		return err
@@ -123,7 +123,7 @@ func (a *app) withConnection(f func(c *client.Client, cfg *ini.Config) error) er
 	return a.connected(cfg, f)
 }
 
-func (a *app) connected(cfg *ini.Config, f func(c *client.Client, cfg *ini.Config) error) error {
+func (a *app) connected(cfg *config.Config, f func(c *client.Client, cfg *config.Config) error) error {
 	c, err := a.newClient(cfg)
 	if err != nil {
 		return err
@@ -133,7 +133,7 @@ func (a *app) connected(cfg *ini.Config, f func(c *client.Client, cfg *ini.Confi
 }
 
 // survey asks the nodes of the configuration for the members.
-func (a *app) survey(ctx context.Context) (*ini.Config, *members.Survey, error) {
+func (a *app) survey(ctx context.Context) (*config.Config, *members.Survey, error) {
 	file, err := a.clientConfig()
 	if err == nil {
 		_, err = file.ClientDialer() // a file that can't be read is told once, not for each node
@@ -148,7 +148,7 @@ func (a *app) survey(ctx context.Context) (*ini.Config, *members.Survey, error) 
 
 // memberConfig is clientConfig for verbs that talk to certain nodes: it has the members where the
 // cluster knows them, and the named nodes of the file in any case.
-func (a *app) memberConfig(ctx context.Context, named ...string) (*ini.Config, error) {
+func (a *app) memberConfig(ctx context.Context, named ...string) (*config.Config, error) {
 	_, s, err := a.survey(ctx)
 	if err != nil {
 		return nil, err
@@ -157,14 +157,14 @@ func (a *app) memberConfig(ctx context.Context, named ...string) (*ini.Config, e
 }
 
 // withMembers is withClient with that configuration; then it tells where the file differs.
-func (a *app) withMembers(ctx context.Context, named []string, f func(ctx context.Context, c *client.Client, cfg *ini.Config) error) error {
-	return a.withSurvey(ctx, named, func(ctx context.Context, c *client.Client, cfg *ini.Config, _ *members.Survey) error {
+func (a *app) withMembers(ctx context.Context, named []string, f func(ctx context.Context, c *client.Client, cfg *config.Config) error) error {
+	return a.withSurvey(ctx, named, func(ctx context.Context, c *client.Client, cfg *config.Config, _ *members.Survey) error {
 		return f(ctx, c, cfg)
 	})
 }
 
 // withSurvey is withMembers for a verb that wants the nodes' answers too.
-func (a *app) withSurvey(ctx context.Context, named []string, f func(ctx context.Context, c *client.Client, cfg *ini.Config, s *members.Survey) error) error {
+func (a *app) withSurvey(ctx context.Context, named []string, f func(ctx context.Context, c *client.Client, cfg *config.Config, s *members.Survey) error) error {
 	_, s, err := a.survey(ctx)
 	if err != nil {
 		return err
@@ -172,5 +172,5 @@ func (a *app) withSurvey(ctx context.Context, named []string, f func(ctx context
 	defer a.advise(s.Warnings())
 	ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
 	defer cancel()
-	return a.connected(s.Config(named...), func(c *client.Client, cfg *ini.Config) error { return f(ctx, c, cfg, s) })
+	return a.connected(s.Config(named...), func(c *client.Client, cfg *config.Config) error { return f(ctx, c, cfg, s) })
 }

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/nodelog"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/nodelog"
 )
 
 // unblockCrashOutput makes descriptor 2 non-blocking. The runtime writes a crash report there

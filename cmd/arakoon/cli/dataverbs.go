@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // dataVerbs are the everyday verbs.
@@ -57,7 +57,7 @@ func (a *app) getVerb() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *ini.Config) error {
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
 				value, err := c.Get(ctx, key, fresh.options()...)
 				if err != nil {
 					return err
@@ -115,7 +115,7 @@ func (a *app) setVerb() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *ini.Config) error {
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
 				return a.printOutcome(c.Set(ctx, key, value))
 			})
 		},
@@ -134,7 +134,7 @@ func (a *app) deleteVerb() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *ini.Config) error {
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
 				return a.printOutcome(c.Delete(ctx, key))
 			})
 		},
@@ -159,7 +159,7 @@ removes everything, needs --yes.`,
 			if prefix == "" && !yes {
 				return &usageError{"the empty prefix removes every key: say so with --yes"}
 			}
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *ini.Config) error {
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
 				n, err := c.DeletePrefix(ctx, prefix)
 				if err != nil {
 					return err
@@ -216,7 +216,7 @@ Prints the value before. If it was not the expected one the exit code is 4.`,
 			if err != nil {
 				return err
 			}
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *ini.Config) error {
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
 				before, err := c.TestAndSet(ctx, key, expected, wanted)
 				if err != nil {
 					return err

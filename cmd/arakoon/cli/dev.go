@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/offline"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/tlssetup"
-	"github.com/openvstorage/arakoon-go/realnet/authority"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 )
 
 func (a *app) devVerb() *cobra.Command {
@@ -63,12 +63,12 @@ type devOptions struct {
 }
 
 // openCluster prepares a cluster of processes of this same binary, none of which runs.
-func openCluster(o devOptions) (*cluster.Cluster, error) {
+func openCluster(o devOptions) (*localcluster.Cluster, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	c, err := cluster.Open(cluster.Options{Dir: o.dir, Lease: o.lease, TLS: !o.clearText, PlainAdmin: true, Etcd: o.etcd, Binary: self, Env: []string{selfEnv}})
+	c, err := localcluster.Open(localcluster.Options{Dir: o.dir, Lease: o.lease, TLS: !o.clearText, PlainAdmin: true, Etcd: o.etcd, Binary: self, Env: []string{selfEnv}})
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func openCluster(o devOptions) (*cluster.Cluster, error) {
 }
 
 // renewIfDue keeps a cluster to try things with from ever asking for new certificates.
-func renewIfDue(c *cluster.Cluster) error {
+func renewIfDue(c *localcluster.Cluster) error {
 	if c.Config().TLS.CA == "" {
 		return nil
 	}
@@ -143,11 +143,11 @@ func (a *app) dev(ctx context.Context, o devOptions) (err error) {
 
 // firstMasterTimeout is how long a first master may take: a few leases, and time to
 // start processes on a busy machine.
-func firstMasterTimeout(c *cluster.Cluster) time.Duration {
+func firstMasterTimeout(c *localcluster.Cluster) time.Duration {
 	return 6*c.Config().LeasePeriod + 15*time.Second
 }
 
-func (a *app) printUsage(c *cluster.Cluster, master string, took time.Duration) {
+func (a *app) printUsage(c *localcluster.Cluster, master string, took time.Duration) {
 	w := a.stderr
 	fmt.Fprintf(w, "%s is master after %.1f s (lease period %v)\n\n", master, took.Seconds(), c.Config().LeasePeriod)
 	for _, n := range c.Config().Nodes {
@@ -174,7 +174,7 @@ ctrl-C here stops the nodes; the data stays.
 }
 
 // watch reports what changes until ctrl-C.
-func (a *app) watch(ctx context.Context, c *cluster.Cluster, master string) {
+func (a *app) watch(ctx context.Context, c *localcluster.Cluster, master string) {
 	reported := map[string]bool{}
 	for {
 		select {

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/reviseddump"
-	"github.com/openvstorage/arakoon-go/kvstore/revised"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/mvccdump"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 // A dump is what load reads: one line per entry, key, tab, value. The line before the
@@ -48,13 +48,13 @@ func (d *dumpWriter) entry(key, value []byte) error {
 }
 
 // revisedKeys writes the lines for etcd's keys. Half of a restore must not pass for all of them.
-func (d *dumpWriter) revisedKeys(warnings io.Writer, walk revised.Walk) error {
-	err := reviseddump.Write(walk, func(line string) error {
+func (d *dumpWriter) revisedKeys(warnings io.Writer, walk mvcc.Walk) error {
+	err := mvccdump.Write(walk, func(line string) error {
 		d.entries++
 		_, err := fmt.Fprintln(d.w, line)
 		return err
 	})
-	if errors.Is(err, revised.ErrRestoring) {
+	if errors.Is(err, mvcc.ErrRestoring) {
 		_, err = fmt.Fprintln(warnings, "warning: the keys of etcd's clients are left out: their restore into this store had not finished")
 	}
 	return err

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // Exit codes of every verb. Those of a server that refuses to start are
@@ -41,11 +41,11 @@ var errIntegrity = errors.New("damage was found")
 func exitCode(err error) int {
 	var usage *usageError
 	var refusal *refusal
-	var config *ini.Error
+	var config *config.Error
 	switch {
 	case err == nil:
 		return exitOK
-	case errors.As(err, &usage), errors.Is(err, adminport.ErrNone):
+	case errors.As(err, &usage), errors.Is(err, adminclient.ErrNone):
 		return exitUsage
 	case errors.As(err, &refusal):
 		return refusal.code
@@ -64,7 +64,7 @@ func exitCode(err error) int {
 	case errors.Is(err, client.ErrOutcomeUnknown), errors.As(err, new(*members.Unfinished)):
 		return exitUnknown
 	case errors.Is(err, client.ErrNoMaster), errors.Is(err, client.ErrUnavailable), errors.Is(err, client.ErrStale),
-		errors.Is(err, adminport.ErrOwnMachine):
+		errors.Is(err, adminclient.ErrOwnMachine):
 		return exitUnavailable
 	case errors.Is(err, context.DeadlineExceeded):
 		return exitUnknown

@@ -14,13 +14,13 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // TestExitCodes: scripts branch on them, so the table is the contract.
 func TestExitCodes(t *testing.T) {
-	n := &ini.Node{TLogDir: "d"}
-	cfg := &ini.Config{Nodes: []ini.Node{*n}}
+	n := &config.Node{TLogDir: "d"}
+	cfg := &config.Config{Nodes: []config.Node{*n}}
 	for _, c := range []struct {
 		err  error
 		code int
@@ -28,9 +28,9 @@ func TestExitCodes(t *testing.T) {
 		{nil, 0},
 		{errors.New("anything"), 1},
 		{&usageError{"x"}, 2},
-		{&ini.Error{Code: ini.ExitSyntax}, 2},
-		{&ini.Error{Code: ini.ExitConfig}, 66},
-		{problem(&ini.Error{Code: ini.ExitConfig}), 66},
+		{&config.Error{Code: config.ExitSyntax}, 2},
+		{&config.Error{Code: config.ExitConfig}, 66},
+		{problem(&config.Error{Code: config.ExitConfig}), 66},
 		{&client.Error{Err: client.ErrNotFound}, 3},
 		{&client.Error{Err: client.ErrAssertionFailed}, 4},
 		{errNotSwapped, 4},
@@ -71,7 +71,7 @@ func TestInterruptedCommandReportsTheSignal(t *testing.T) {
 // TestStartError_NamesTheNodeThatOwnsMachineOrDirectory: one file on all machines, and the wrong node started, or
 // one directory for two.
 func TestStartError_NamesTheNodeThatOwnsMachineOrDirectory(t *testing.T) {
-	cfg := &ini.Config{Nodes: []ini.Node{{Name: "far", IPs: []string{"192.0.2.7"}, Home: "h"},
+	cfg := &config.Config{Nodes: []config.Node{{Name: "far", IPs: []string{"192.0.2.7"}, Home: "h"},
 		{Name: "here", IPs: []string{"127.0.0.1"}, Home: "h"}, {Name: "beside", IPs: []string{"127.0.0.1"}, Home: "h"}}}
 	require.ErrorContains(t, startError(cfg, cfg.Node("far"), syscall.EADDRNOTAVAIL), "this machine is that of node here: start that one")
 	require.ErrorContains(t, startError(cfg, cfg.Node("here"), disk.ErrLocked), "node beside has the same directory: give each its own")

@@ -8,7 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // featureVerb is the parent of what concerns features.
@@ -30,7 +30,7 @@ nodes' files and backups from then on.`,
 		Example: "  arakoon feature enable revisions",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *ini.Config) error {
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
 				return a.printOutcome(c.EnableFeature(ctx, args[0]))
 			})
 		},
@@ -45,7 +45,7 @@ nodes' files and backups from then on.`,
 	return c
 }
 
-func (a *app) listFeatures(ctx context.Context, c *client.Client, _ *ini.Config) error {
+func (a *app) listFeatures(ctx context.Context, c *client.Client, _ *config.Config) error {
 	enabled, err := c.Features(ctx)
 	if err != nil {
 		return err

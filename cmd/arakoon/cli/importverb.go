@@ -10,16 +10,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/importer"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/nodelog"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/ocaml"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/nodelog"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/ocaml"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/ocamlimport"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 func (a *app) importVerb() *cobra.Command {
-	var options importer.Options
+	var options ocamlimport.Options
 	var into string
 	c := &cobra.Command{
 		Use:   "import [--store FILE] DIR... [--into NEW.ini]",
@@ -59,7 +59,7 @@ before. The work needs room for twice the data in $TMPDIR.`,
 }
 
 // everyFewSeconds prints progress, also into a file.
-func (a *app) everyFewSeconds() importer.Progress {
+func (a *app) everyFewSeconds() ocamlimport.Progress {
 	last := time.Now()
 	return func(text string) {
 		if time.Since(last) >= 2*time.Second {
@@ -69,17 +69,17 @@ func (a *app) everyFewSeconds() importer.Progress {
 	}
 }
 
-// importTarget is an importer.Cluster or importer.Nodes.
+// importTarget is an ocamlimport.Cluster or ocamlimport.Nodes.
 type importTarget interface {
 	CheckEmpty(context.Context) error
-	Import(context.Context, *importer.Content) error
+	Import(context.Context, *ocamlimport.Content) error
 }
 
-func (a *app) runImport(ctx context.Context, options importer.Options, into string) error {
+func (a *app) runImport(ctx context.Context, options ocamlimport.Options, into string) error {
 	if into == "" {
 		return a.importInto(ctx, options, nil, nil)
 	}
-	cfg, _, err := ini.LoadClient(into)
+	cfg, _, err := config.LoadClient(into)
 	if err != nil {
 		return err
 	}
@@ -87,11 +87,11 @@ func (a *app) runImport(ctx context.Context, options importer.Options, into stri
 		if err := overrideTLS(cfg, a.flags.tls); err != nil {
 			return err
 		}
-		return a.connected(cfg, func(c *client.Client, cfg *ini.Config) error {
-			return a.importInto(ctx, options, cfg, &importer.Cluster{Client: c, Timeout: a.flags.timeout, Progress: options.Progress})
+		return a.connected(cfg, func(c *client.Client, cfg *config.Config) error {
+			return a.importInto(ctx, options, cfg, &ocamlimport.Cluster{Client: c, Timeout: a.flags.timeout, Progress: options.Progress})
 		})
 	}
-	nodes := &importer.Nodes{Timeout: a.flags.timeout, Progress: options.Progress}
+	nodes := &ocamlimport.Nodes{Timeout: a.flags.timeout, Progress: options.Progress}
 	if err := a.addVoters(nodes, into); err != nil {
 		return err
 	}
@@ -99,10 +99,10 @@ func (a *app) runImport(ctx context.Context, options importer.Options, into stri
 }
 
 // isStoppedHere reports whether all voters belong on this machine, and none listens.
-func isStoppedHere(cfg *ini.Config) bool {
+func isStoppedHere(cfg *config.Config) bool {
 	for i := range cfg.Nodes {
 		n := &cfg.Nodes[i]
-		if n.Voter() && !adminport.IsHere(n) {
+		if n.Voter() && !adminclient.IsHere(n) {
 			return false
 		}
 		if c, err := net.DialTimeout("tcp", net.JoinHostPort(n.IPs[0], strconv.Itoa(n.ClientPort)), time.Second); err == nil {
@@ -114,8 +114,8 @@ func isStoppedHere(cfg *ini.Config) bool {
 }
 
 // addVoters configures the voters of a file as a server would.
-func (a *app) addVoters(nodes *importer.Nodes, file string) error {
-	cfg, _, err := ini.Load(file)
+func (a *app) addVoters(nodes *ocamlimport.Nodes, file string) error {
+	cfg, _, err := config.Load(file)
 	if err != nil {
 		return err
 	}
@@ -141,13 +141,13 @@ func (a *app) addVoters(nodes *importer.Nodes, file string) error {
 }
 
 // importInto looks at the target first, since the replay may take hours. Without a target, cfg is nil too.
-func (a *app) importInto(ctx context.Context, options importer.Options, cfg *ini.Config, target importTarget) error {
+func (a *app) importInto(ctx context.Context, options ocamlimport.Options, cfg *config.Config, target importTarget) error {
 	if target != nil {
 		if err := target.CheckEmpty(ctx); err != nil {
 			return fmt.Errorf("--into %s: %w", cfg.File, err)
 		}
 	}
-	content, err := importer.Replay(ctx, options)
+	content, err := ocamlimport.Replay(ctx, options)
 	if errors.As(err, new(*ocaml.Damage)) {
 		err = fmt.Errorf("%w: %w", errIntegrity, err)
 	}
@@ -170,7 +170,7 @@ func (a *app) importInto(ctx context.Context, options importer.Options, cfg *ini
 }
 
 // printImport prints counts and digests. cluster is "" if the files were only checked.
-func (a *app) printImport(c *importer.Content, warnings []string, cluster string) error {
+func (a *app) printImport(c *ocamlimport.Content, warnings []string, cluster string) error {
 	if a.isJSON() {
 		return a.json(object{"imported": cluster != "", "store_keys": c.StoreKeys, "log_files": c.Log.Files, "log_entries": c.Log.Entries,
 			"first_instance": c.Store.Next, "last_instance": c.Log.Last, "updates": c.Updates, "failed_updates": c.Failed,

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // defaultLimit is how many entries a list shows unless told otherwise.
@@ -106,7 +106,7 @@ func (a *app) list(ctx context.Context, span client.Span, l *listFlags) error {
 	if l.limit < 0 {
 		return &usageError{fmt.Sprintf("--limit %d: it can't be negative", l.limit)}
 	}
-	return a.withConnection(func(c *client.Client, _ *ini.Config) error {
+	return a.withConnection(func(c *client.Client, _ *config.Config) error {
 		entries := scan(ctx, c, span, l)
 		print := a.listRows
 		switch {

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/bulk"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/ocaml"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/reviseddump"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/bulk"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/mvccdump"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/ocaml"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
@@ -122,7 +122,7 @@ func (a *app) load(ctx context.Context, name string, in io.Reader, tell func(rea
 	}
 	defer func() { _ = c.Close() }() // every answer that counts has been read
 	l := &loader{Writer: bulk.Writer{Client: c, Timeout: a.flags.timeout}, a: a}
-	l.etcd = reviseddump.Loader{Send: l.sendPart, Now: time.Now()}
+	l.etcd = mvccdump.Loader{Send: l.sendPart, Now: time.Now()}
 	defer l.reportEtcd()
 	text := bufio.NewReader(in)
 	if err := refuseBinaryInput(text); err != nil {
@@ -183,7 +183,7 @@ type loader struct {
 	bulk.Writer
 	a    *app
 	dump dumpReader
-	etcd reviseddump.Loader
+	etcd mvccdump.Loader
 }
 
 // sendPart stores the plain entries first, so that they don't depend on whether etcd's keys are refused.
@@ -213,7 +213,7 @@ func (l *loader) addLine(ctx context.Context, line string) error {
 	if delimiter, err := l.dump.trackLine(l.a, line); delimiter {
 		return err
 	}
-	if reviseddump.IsLine(line) {
+	if mvccdump.IsLine(line) {
 		return l.etcd.ReadLine(ctx, line)
 	}
 	k, v, found := strings.Cut(line, "\t")

@@ -12,7 +12,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // clusterVerb is the parent of what concerns the cluster as a whole.
@@ -49,7 +49,7 @@ func (a *app) localityShowVerb() *cobra.Command {
   arakoon cluster locality show -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withMembers(cmd.Context(), nil, func(ctx context.Context, c *client.Client, cfg *ini.Config) error {
+			return a.withMembers(cmd.Context(), nil, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
 				nodes, err := chosenNodes(cfg, nil)
 				if err != nil {
 					return err

@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/offline"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // logVerb is the parent of what looks at a transaction log.
@@ -82,8 +82,8 @@ func (a *app) logDirs(args []string, node string) (dir, archive string, err erro
 }
 
 // configuredNode is a node of the server's configuration.
-func (a *app) configuredNode(name string) (*ini.Node, error) {
-	cfg, _, err := ini.Load(a.configPath())
+func (a *app) configuredNode(name string) (*config.Node, error) {
+	cfg, _, err := config.Load(a.configPath())
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
 // machines are those of the operations page: each is a directory and a loopback address.
@@ -33,7 +33,7 @@ type machines struct {
 const commandTimeout = time.Minute
 
 func newMachines(t *testing.T) *machines {
-	ports, err := cluster.FreePorts(3)
+	ports, err := localcluster.FreePorts(3)
 	require.NoError(t, err)
 	here := []string{"192.168.1.", fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), rand.IntN(250)), "/etc/arakoon.ini", "./arakoon.ini", "/var/lib/arakoon", "./data",
 		"/etc/arakoon-tls", "./arakoon-tls"}

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -34,7 +34,7 @@ const managedFile = "cfg/arakoon.ini"
 
 func newManaged(t *testing.T, global string, sections ...string) *managed {
 	t.Chdir(t.TempDir())
-	ports, err := cluster.FreePorts(2 * (len(sections) + 1))
+	ports, err := localcluster.FreePorts(2 * (len(sections) + 1))
 	require.NoError(t, err)
 	m := &managed{t: t, global: global, ports: ports, running: map[int]*exec.Cmd{}}
 	require.NoError(t, os.Mkdir("cfg", 0o700))

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // masterVerb is the parent of what concerns mastership.
@@ -31,7 +31,7 @@ func (a *app) masterVerb() *cobra.Command {
 }
 
 func (a *app) dropMaster(ctx context.Context, args []string) error {
-	return a.withMembers(ctx, args, func(ctx context.Context, c *client.Client, _ *ini.Config) error {
+	return a.withMembers(ctx, args, func(ctx context.Context, c *client.Client, _ *config.Config) error {
 		node := ""
 		if len(args) > 0 {
 			node = args[0]

@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // memberVerb is the parent of what shows and changes the members.
@@ -223,14 +223,14 @@ func withOtherOrders(err error, done, untouched []string) error {
 }
 
 // orderConfig returns the configuration, and the sections of the nodes that an order brings in.
-func (a *app) orderConfig(verb core.Verb, names []string) (file *ini.Config, newcomers []*ini.Node, err error) {
+func (a *app) orderConfig(verb core.Verb, names []string) (file *config.Config, newcomers []*config.Node, err error) {
 	if file, err = a.clientConfig(); err != nil || verb == core.VerbRemove || verb == core.VerbPromote {
 		return file, nil, err
 	}
 	if file.File == "" {
 		return nil, nil, &usageError{"a new node is described by its section: give --config FILE instead of --endpoints"}
 	}
-	if file, _, err = ini.Load(file.File); err != nil {
+	if file, _, err = config.Load(file.File); err != nil {
 		return nil, nil, err
 	}
 	for _, name := range names {

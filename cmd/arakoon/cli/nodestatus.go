@@ -15,7 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // watchEvery is how often --watch looks.
@@ -33,7 +33,7 @@ whose admin port can't be reached from here there is less to tell. With --watch 
   arakoon node status arakoon_1 --watch
   arakoon node status -o json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withMembers(cmd.Context(), args, func(_ context.Context, c *client.Client, cfg *ini.Config) error {
+			return a.withMembers(cmd.Context(), args, func(_ context.Context, c *client.Client, cfg *config.Config) error {
 				nodes, err := chosenNodes(cfg, args)
 				if err != nil {
 					return err
@@ -55,8 +55,8 @@ whose admin port can't be reached from here there is less to tell. With --watch 
 }
 
 // chosenNodes are the named nodes, or all.
-func chosenNodes(cfg *ini.Config, names []string) ([]*ini.Node, error) {
-	var nodes []*ini.Node
+func chosenNodes(cfg *config.Config, names []string) ([]*config.Node, error) {
+	var nodes []*config.Node
 	for i := range cfg.Nodes {
 		if n := &cfg.Nodes[i]; len(names) == 0 || slices.Contains(names, n.Name) {
 			nodes = append(nodes, n)

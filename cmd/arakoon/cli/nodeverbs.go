@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/configfile"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -31,7 +31,7 @@ func (a *app) nodeVerb() *cobra.Command {
 }
 
 // oneNode finds a node by its name.
-func (a *app) oneNode(ctx context.Context, name string) (*ini.Config, *ini.Node, error) {
+func (a *app) oneNode(ctx context.Context, name string) (*config.Config, *config.Node, error) {
 	cfg, err := a.memberConfig(ctx, name)
 	if err != nil {
 		return nil, nil, err
@@ -84,7 +84,7 @@ print its checks. A node that isn't ready, or isn't there, ends with exit code 5
 			if level != "" {
 				q.Set("level", level)
 			}
-			return a.printHealth(adminport.Ask(ctx, cfg, http.MethodGet, n, "/readyz?"+q.Encode()))
+			return a.printHealth(adminclient.Ask(ctx, cfg, http.MethodGet, n, "/readyz?"+q.Encode()))
 		},
 	}
 	c.Flags().StringVar(&level, "level", "", "local: can it answer from its own state?")
@@ -94,7 +94,7 @@ print its checks. A node that isn't ready, or isn't there, ends with exit code 5
 
 // printHealth prints what /readyz said.
 func (a *app) printHealth(body []byte, err error) error {
-	var refused *adminport.Refusal
+	var refused *adminclient.Refusal
 	if errors.As(err, &refused) && refused.Status != http.StatusServiceUnavailable {
 		return &usageError{refused.Text}
 	}
@@ -125,7 +125,7 @@ Nothing is reserved: ask for one node at a time.`,
   arakoon node spare arakoon_1 --timeout 5m`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withMembers(cmd.Context(), args, func(ctx context.Context, c *client.Client, cfg *ini.Config) error {
+			return a.withMembers(cmd.Context(), args, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
 				name, err := namedOrOwnNode(cfg, args)
 				if err != nil {
 					return err
@@ -140,7 +140,7 @@ Nothing is reserved: ask for one node at a time.`,
 }
 
 // namedOrOwnNode is the node of the arguments, or else the one that "arakoon server" would run here.
-func namedOrOwnNode(cfg *ini.Config, args []string) (string, error) {
+func namedOrOwnNode(cfg *config.Config, args []string) (string, error) {
 	if len(args) > 0 {
 		_, err := chosenNodes(cfg, args)
 		return args[0], err

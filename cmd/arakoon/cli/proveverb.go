@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/prove"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/prove"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 func (a *app) proveVerb() *cobra.Command {
@@ -41,7 +41,7 @@ the exit code is then 9. Nothing is changed. In a cluster without datacentres DA
 			if a.configPath() == "" {
 				return &usageError{"which cluster? Give --config FILE: its sections name the directories"}
 			}
-			cfg, _, err := ini.Load(a.configPath())
+			cfg, _, err := config.Load(a.configPath())
 			if err != nil {
 				return err
 			}
@@ -73,7 +73,7 @@ the exit code is then 9. Nothing is changed. In a cluster without datacentres DA
 }
 
 // proveOptions are the nodes of a datacentre, as the file has them.
-func proveOptions(cfg *ini.Config, dc string) (prove.Options, error) {
+func proveOptions(cfg *config.Config, dc string) (prove.Options, error) {
 	o := prove.Options{ClusterID: cfg.ClusterID, Datacentre: dc}
 	known := map[string]bool{}
 	for i := range cfg.Nodes {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/ocaml"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/ocaml"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 

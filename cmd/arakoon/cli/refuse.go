@@ -10,9 +10,9 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/adminport"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/configfile"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/importer"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/ocamlimport"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -20,7 +20,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // Exit codes with which a node refuses to start, as Arakoon's.
@@ -50,7 +50,7 @@ func refusef(code int, format string, args ...any) error {
 }
 
 // nodeToRun returns the named node, or for "" the one of this machine, unless it can't start here.
-func nodeToRun(cfg *ini.Config, name string) (n *ini.Node, err error) {
+func nodeToRun(cfg *config.Config, name string) (n *config.Node, err error) {
 	if name == "" {
 		if n, err = configfile.OwnNode(cfg); err != nil {
 			return nil, &refusal{refuseConfigured, err}
@@ -61,7 +61,7 @@ func nodeToRun(cfg *ini.Config, name string) (n *ini.Node, err error) {
 	if err := cfg.CheckCertificate(n); err != nil {
 		return nil, problem(err)
 	}
-	if err := importer.CheckFinished(n.Home); err != nil {
+	if err := ocamlimport.CheckFinished(n.Home); err != nil {
 		return nil, &refusal{refuseMissing, err}
 	}
 	return n, checkDirs(n)
@@ -71,7 +71,7 @@ func nodeToRun(cfg *ini.Config, name string) (n *ini.Node, err error) {
 func problem(err error) error { return fmt.Errorf("problem: %w", err) }
 
 // checkDirs refuses directories that are missing or can't be written.
-func checkDirs(n *ini.Node) error {
+func checkDirs(n *config.Node) error {
 	for _, d := range []struct {
 		key, path string
 		code      int
@@ -114,20 +114,20 @@ func probe(dir string) error {
 }
 
 // witnessLink returns where scripts look for a node's store, and the file that it is on a witness.
-func witnessLink(n *ini.Node) (link, head string) {
+func witnessLink(n *config.Node) (link, head string) {
 	head, _ = filepath.Abs(filepath.Join(n.HeadDir, realnet.HeadFile)) // serverConfig has refused what has none
 	return filepath.Join(n.Home, n.Name+".db"), head
 }
 
 // linkWitnessStore lets scripts find NODE.db on a witness too. The node doesn't need the link.
-func linkWitnessStore(n *ini.Node) {
+func linkWitnessStore(n *config.Node) {
 	link, head := witnessLink(n)
 	_ = os.Symlink(head, link) // mostly it is there already
 }
 
 // unlinkWitnessStore removes that link from a node that is no witness any more: a collapse would
 // replace the store under it.
-func unlinkWitnessStore(n *ini.Node) {
+func unlinkWitnessStore(n *config.Node) {
 	link, _ := witnessLink(n)
 	if to, err := os.Readlink(link); err == nil && filepath.Base(to) == realnet.HeadFile && !n.Witness {
 		_ = os.Remove(link) // checkDirs has seen that home can be written
@@ -136,7 +136,7 @@ func unlinkWitnessStore(n *ini.Node) {
 
 // rootWarning warns if root runs a node in another user's home, since that user could not open the
 // new files later; "" otherwise.
-func rootWarning(n *ini.Node) string {
+func rootWarning(n *config.Node) string {
 	info, err := os.Stat(n.Home)
 	if err != nil || os.Geteuid() != 0 || ownerOf(info) == 0 {
 		return ""
@@ -157,7 +157,7 @@ func withFileAdvice(err error) error {
 }
 
 // fileCode is the exit code for a file of the node that can't be used.
-func fileCode(n *ini.Node, path string) int {
+func fileCode(n *config.Node, path string) int {
 	dir, err := filepath.Abs(n.TLogDir)
 	if err == nil && filepath.Dir(path) == dir && filepath.Base(path) != n.StoreFile() {
 		return refuseTLogDir
@@ -167,11 +167,11 @@ func fileCode(n *ini.Node, path string) int {
 
 // nodeSharingDir names another node on this machine that has one of n's directories; "" if there is
 // none.
-func nodeSharingDir(cfg *ini.Config, n *ini.Node) string {
+func nodeSharingDir(cfg *config.Config, n *config.Node) string {
 	own := []string{n.Home, n.TLogDir, n.TLXDir, n.StoreDir()}
 	for i := range cfg.Nodes {
 		o := &cfg.Nodes[i]
-		if o.Name != n.Name && adminport.IsHere(o) && slices.ContainsFunc([]string{o.Home, o.TLogDir, o.TLXDir, o.StoreDir()},
+		if o.Name != n.Name && adminclient.IsHere(o) && slices.ContainsFunc([]string{o.Home, o.TLogDir, o.TLXDir, o.StoreDir()},
 			func(dir string) bool { return slices.Contains(own, dir) }) {
 			return o.Name
 		}
@@ -180,9 +180,9 @@ func nodeSharingDir(cfg *ini.Config, n *ini.Node) string {
 }
 
 // localNodeName names the node that belongs here, by its ip; "" if none does.
-func localNodeName(cfg *ini.Config) string {
+func localNodeName(cfg *config.Config) string {
 	for i := range cfg.Nodes {
-		if adminport.IsHere(&cfg.Nodes[i]) {
+		if adminclient.IsHere(&cfg.Nodes[i]) {
 			return cfg.Nodes[i].Name
 		}
 	}
@@ -190,7 +190,7 @@ func localNodeName(cfg *ini.Config) string {
 }
 
 // startError adds exit code and advice to the error of a server that did not start.
-func startError(cfg *ini.Config, n *ini.Node, err error) error {
+func startError(cfg *config.Config, n *config.Node, err error) error {
 	switch {
 	case errors.Is(err, disk.ErrLocked) && nodeSharingDir(cfg, n) != "":
 		return refusef(refuseConfigured, "%w; node %s has the same directory: give each its own", err, nodeSharingDir(cfg, n))

@@ -14,7 +14,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -33,7 +33,7 @@ type remote struct {
 const dialTimeout = 5 * time.Second
 
 // dialRemote connects to the first address of a node that answers, each within timeout.
-func dialRemote(ctx context.Context, cfg *ini.Config, n *ini.Node, timeout time.Duration) (*remote, error) {
+func dialRemote(ctx context.Context, cfg *config.Config, n *config.Node, timeout time.Duration) (*remote, error) {
 	d, err := cfg.ClientDialer()
 	if err != nil {
 		return nil, err

@@ -13,7 +13,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
 // TestMain lets scripts run this binary as arakoon.
@@ -58,7 +58,7 @@ func ocamlFiles(t *testing.T) string {
 // oneNode writes one.ini in dir, a cluster of one node whose home is there too, and
 // returns its ports for clients, peers and operators, and a free one.
 func oneNode(dir string) ([]int, error) {
-	ports, err := cluster.FreePorts(4)
+	ports, err := localcluster.FreePorts(4)
 	if err != nil {
 		return nil, err
 	}

@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/ocaml"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/ocaml"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // maxScriptLine bounds a line of a sequence's script: Arakoon's request limit.
@@ -49,7 +49,7 @@ sequence. A failed assertion ends with exit code 4, and nothing was changed.`,
 			if err != nil {
 				return err
 			}
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *ini.Config) error {
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
 				return a.printOutcome(c.Apply(ctx, s))
 			})
 		},

@@ -15,13 +15,13 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/nodelog"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/systemd"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/nodelog"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/systemd"
 	"github.com/openvstorage/arakoon-go/docs"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/etcd"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
@@ -90,7 +90,7 @@ func isTerminal(w any) bool {
 // runNode runs a node until a signal ends it, or it ends itself.
 func (a *app) runNode(o *nodeOptions) error {
 	a.flush = a.spoolOutputs()
-	cfg, warnings, err := ini.Load(o.config)
+	cfg, warnings, err := config.Load(o.config)
 	a.warn(warnings)
 	if err != nil {
 		return problem(err)
@@ -166,7 +166,7 @@ func (a *app) repeatEarlySignal(signals chan<- os.Signal) {
 	}
 }
 
-func (a *app) openNodeLog(n *ini.Node, o *nodeOptions) (*nodelog.Log, error) {
+func (a *app) openNodeLog(n *config.Node, o *nodeOptions) (*nodelog.Log, error) {
 	terminal := a.stderr
 	if !o.terminal {
 		terminal = nil
@@ -180,7 +180,7 @@ func (a *app) openNodeLog(n *ini.Node, o *nodeOptions) (*nodelog.Log, error) {
 
 // serverConfig is what the node is started with. Paths of the file count from
 // the working directory.
-func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodelog.Log) (realnet.Config, error) {
+func serverConfig(cfg *config.Config, n *config.Node, o *nodeOptions, log *nodelog.Log) (realnet.Config, error) {
 	c := realnet.Config{
 		ClusterID: cfg.ClusterID, ClusterIncarnation: cfg.ClusterIncarnation, Name: n.Name, Release: docs.Version(),
 		LeasePeriod: cfg.LeasePeriod, BootstrapWithout: o.without, ReadOnly: cfg.ReadOnly,
@@ -215,7 +215,7 @@ func serverConfig(cfg *ini.Config, n *ini.Node, o *nodeOptions, log *nodelog.Log
 	return c, nil
 }
 
-func peerNodes(cfg *ini.Config) (nodes peer.Nodes) {
+func peerNodes(cfg *config.Config) (nodes peer.Nodes) {
 	for i := range cfg.Nodes {
 		m := &cfg.Nodes[i]
 		nodes = append(nodes, peer.Node{Name: m.Name, IPs: m.IPs, ClientPort: m.ClientPort, MessagingPort: m.MessagingPort,
@@ -226,7 +226,7 @@ func peerNodes(cfg *ini.Config) (nodes peer.Nodes) {
 
 // welcomeNewcomers looks at the file once a second, until the node ends, and lets in the nodes that it
 // has gained. A file that is wrong, as while somebody writes it, changes nothing.
-func welcomeNewcomers(server *realnet.Server, started *ini.Config) {
+func welcomeNewcomers(server *realnet.Server, started *config.Config) {
 	welcomed := peerNodes(started)
 	for tick := time.Tick(time.Second); ; {
 		select {
@@ -234,7 +234,7 @@ func welcomeNewcomers(server *realnet.Server, started *ini.Config) {
 		case <-server.Done():
 			return
 		}
-		cfg, _, err := ini.Load(started.File)
+		cfg, _, err := config.Load(started.File)
 		if err != nil || cfg.ClusterID != started.ClusterID {
 			continue
 		}
@@ -340,7 +340,7 @@ func reload(log *nodelog.Log, o *nodeOptions) {
 	if err := log.Reopen(); err != nil {
 		log.Error("log files could not be opened anew", "reason", err)
 	}
-	cfg, _, err := ini.Load(o.config)
+	cfg, _, err := config.Load(o.config)
 	if err != nil || cfg.Node(o.name) == nil {
 		log.Error("configuration not read again; the log level stays", "reason", err)
 		return

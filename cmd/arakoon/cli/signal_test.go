@@ -7,11 +7,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
 func TestServer_EndsOnASignalThatCameBeforeItsStart(t *testing.T) {
-	c, err := cluster.Open(cluster.Options{Dir: t.TempDir(), Nodes: 1, Tiny: true})
+	c, err := localcluster.Open(localcluster.Options{Dir: t.TempDir(), Nodes: 1, Tiny: true})
 	require.NoError(t, err)
 	require.NoError(t, c.Close())
 	ctx, signalled := context.WithCancel(t.Context())

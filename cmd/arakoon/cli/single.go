@@ -6,8 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/configfile"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // findFile decides with which file a node runs, and writes that of a single node if there is none. The
@@ -38,7 +38,7 @@ func (o *nodeOptions) findFile(config, dir, listen string) (err error) {
 }
 
 // introduce tells a new user how to reach a single node, and how it becomes three.
-func (a *app) introduce(cfg *ini.Config, n *ini.Node) {
+func (a *app) introduce(cfg *config.Config, n *config.Node) {
 	command, scheme := os.Args[0], "http"
 	if found := configfile.ForClient(); cmp.Or(os.Getenv(envConfig), found) != cfg.File {
 		command += " --config " + cfg.File

@@ -15,9 +15,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 func (a *app) tlsShowVerb() *cobra.Command {
@@ -60,7 +60,7 @@ func (a *app) tlsShow(ctx context.Context, files []string) error {
 }
 
 // certificateFiles lists the CA's file, then those of certificates that are on this machine.
-func certificateFiles(cfg *ini.Config) []string {
+func certificateFiles(cfg *config.Config) []string {
 	named, _ := filepath.Glob(filepath.Join(filepath.Dir(cfg.TLS.CA), "*.crt")) // a directory's odd name matches nothing
 	named = append(named, cfg.TLS.Cert)
 	for _, n := range cfg.Nodes {

@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/members"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/tlssetup"
-	"github.com/openvstorage/arakoon-go/realnet/authority"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // tlsVerb is the parent of what concerns certificates.
@@ -112,7 +112,7 @@ func (a *app) tlsInit(ctx context.Context, o tlssetup.Options) error {
 }
 
 // authorityDir returns the configuration, and the directory of the CA that it names.
-func (a *app) authorityDir() (cfg *ini.Config, dir string, err error) {
+func (a *app) authorityDir() (cfg *config.Config, dir string, err error) {
 	if cfg, err = a.clientConfig(); err != nil {
 		return nil, "", err
 	}
@@ -125,7 +125,7 @@ func (a *app) authorityDir() (cfg *ini.Config, dir string, err error) {
 
 // openAuthority opens that CA. While it replaces another one, the nodes must be ready for what follows,
 // unless force is set.
-func (a *app) openAuthority(ctx context.Context, ready readiness, force bool) (*ini.Config, *authority.Authority, error) {
+func (a *app) openAuthority(ctx context.Context, ready readiness, force bool) (*config.Config, *authority.Authority, error) {
 	cfg, dir, err := a.authorityDir()
 	if err != nil {
 		return nil, nil, err
@@ -174,7 +174,7 @@ is a user's, which can't speak for any node.`,
 	return c
 }
 
-func (a *app) tlsIssue(cfg *ini.Config, ca *authority.Authority, name string, force bool) (err error) {
+func (a *app) tlsIssue(cfg *config.Config, ca *authority.Authority, name string, force bool) (err error) {
 	if _, err := os.Lstat(ca.KeyPath(name)); err == nil && !force {
 		return fmt.Errorf("%s exists. Next: arakoon tls renew for a later end, or --force for a new key", ca.KeyPath(name))
 	}
@@ -306,7 +306,7 @@ func usesSigner(c *client.Certificate, signer string) string {
 const copyGrace = 2 * time.Second
 
 // awaitNodes waits until all nodes that run are ready, for copyGrace at most, and warns of those that don't run.
-func (a *app) awaitNodes(ctx context.Context, cfg *ini.Config, signer string, ready readiness) error {
+func (a *app) awaitNodes(ctx context.Context, cfg *config.Config, signer string, ready readiness) error {
 	for end := time.Now().Add(copyGrace); ctx.Err() == nil; time.Sleep(copyGrace / 10) {
 		silent, err := checkReady(members.RunSurvey(ctx, cfg), signer, ready)
 		if err == nil {

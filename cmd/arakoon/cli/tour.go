@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/cluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
@@ -26,7 +26,7 @@ const (
 // tour is a walk through a cluster's life, one step after the other.
 type tour struct {
 	a      *app
-	c      *cluster.Cluster
+	c      *localcluster.Cluster
 	client *client.Client
 	start  time.Time
 	// written is every key with the value that was acknowledged.
@@ -185,7 +185,7 @@ func (t *tour) set(ctx context.Context, key string, value []byte) error {
 const logTail = 4000
 
 // nodeLogs is the end of what every node wrote.
-func nodeLogs(c *cluster.Cluster) string {
+func nodeLogs(c *localcluster.Cluster) string {
 	var b strings.Builder
 	for _, name := range c.Names() {
 		for _, path := range []string{c.LogPath(name), c.OutputPath(name)} {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // userVerb is the parent of what concerns users.
@@ -49,7 +49,7 @@ func (a *app) roleVerb() *cobra.Command {
 
 // changeUsers runs a change, and prints as updates do.
 func (a *app) changeUsers(ctx context.Context, change func(ctx context.Context, c *client.Client) error) error {
-	return a.withClient(ctx, func(ctx context.Context, c *client.Client, _ *ini.Config) error {
+	return a.withClient(ctx, func(ctx context.Context, c *client.Client, _ *config.Config) error {
 		return a.printOutcome(change(ctx, c))
 	})
 }
@@ -95,7 +95,7 @@ token, or as the password that a browser asks for. The cluster keeps only its ha
 			if remove {
 				return a.changeUsers(cmd.Context(), func(ctx context.Context, c *client.Client) error { return c.RemoveToken(ctx, args[0]) })
 			}
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *ini.Config) error {
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
 				return a.printToken(c.NewToken(ctx, args[0]))
 			})
 		},
@@ -152,7 +152,7 @@ func (a *app) listVerb(parent, short string, print func([]client.User) error) *c
 		Example: fmt.Sprintf("  arakoon %s ls\n  arakoon %[1]s ls -o json", parent),
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *ini.Config) error {
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
 				users, err := c.Users(ctx)
 				if err != nil {
 					return err

@@ -20,7 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/ini"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 func (a *app) watchVerb() *cobra.Command {
@@ -55,7 +55,7 @@ then is before the whole instance: a command may run twice for one change.`,
 			}
 			w := &prefixWatch{app: a, prefix: prefix, command: command}
 			w.place.Store(&place)
-			return a.withConnection(func(c *client.Client, _ *ini.Config) error { return w.run(cmd.Context(), c) })
+			return a.withConnection(func(c *client.Client, _ *config.Config) error { return w.run(cmd.Context(), c) })
 		},
 	}
 	c.Flags().StringVar(&from, "from", "", "go on behind this `PLACE` of an earlier watch of the prefix")

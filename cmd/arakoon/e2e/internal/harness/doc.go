@@ -1,0 +1,27 @@
+// Package harness is the framework of the end-to-end tests. It builds the server, runs clusters
+// of real processes, and skips tests whose requirements the machine does not meet.
+//
+// Each suite is a directory below cmd/arakoon/e2e that contains only test files with the build tag
+// e2e. A minimal suite looks like this:
+//
+//	func TestMain(m *testing.M) { harness.Main(m) }
+//
+//	func TestClusterSurvivesLossOfMaster(t *testing.T) {
+//		cluster, master := harness.StartCluster(t, localcluster.Options{})
+//		for range harness.Size(20, 2) {
+//			require.NoError(t, cluster.Kill(master))
+//			...
+//		}
+//	}
+//
+// All suites have the same two flags, -seed and -duration (see [Seed] and [Duration]). Other
+// parameters are constants or subtests. The standard flag -short selects the shortest form of a
+// test that can still detect the failure that the test is about.
+//
+// A negative control runs a test's scenario against a server with an injected bug (see [Mutant])
+// or without a defence, and passes only if the scenario's check detects that. Its name begins with
+// TestControl.
+//
+// Package cmd/arakoon/internal/load generates load, and cmd/arakoon/internal/localcluster manages
+// the processes.
+package harness

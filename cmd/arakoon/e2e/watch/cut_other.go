@@ -1,0 +1,7 @@
+//go:build !linux
+
+package watch
+
+import "errors"
+
+func dropPackets([]int, bool) error { return errors.New("that needs Linux") }

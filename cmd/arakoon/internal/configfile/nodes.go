@@ -1,0 +1,143 @@
+package configfile
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+// Change is what SetNodes has done.
+type Change struct{ Added, Moved []string }
+
+// SetNodes gives the nodes that a file has their new addresses, and adds the others as voters, with the
+// directories of the file's first node and, under TLS, a certificate. incarnation, unless it is "", goes into
+// a file that has none. After an error the file is as it was.
+func SetNodes(path string, nodes []Node, incarnation string) (Change, error) {
+	text, err := config.OpenText(path)
+	if err != nil {
+		return Change{}, err
+	}
+	cfg, _, err := config.Check(text.String(), path)
+	if err != nil {
+		return Change{}, err
+	}
+	e := &editor{cfg: cfg, text: text, nodes: slices.Clone(cfg.Nodes)}
+	for _, n := range nodes {
+		if err := e.set(n); err != nil {
+			return Change{}, err
+		}
+	}
+	e.setGlobal(incarnation)
+	changed, _, err := config.Check(text.String(), cfg.File)
+	if err == nil {
+		err = issue(changed, e.Added)
+	}
+	if err != nil {
+		return Change{}, err
+	}
+	return e.Change, authority.ReplaceFile(cfg.File, []byte(text.String()), 0o644)
+}
+
+type editor struct {
+	Change
+	cfg   *config.Config // as it was
+	text  *config.Text
+	nodes []config.Node // as they are now
+}
+
+func (e *editor) set(n Node) error {
+	if n.Name != "" && slices.Contains(slices.Concat(e.Added, e.Moved), n.Name) {
+		return fmt.Errorf("%s is named twice", n.Name)
+	}
+	was, like := e.cfg.Node(n.Name), &e.cfg.Nodes[0]
+	if was != nil {
+		like = was
+	}
+	placed := n.place(e.nodes, like.ClientPort, e.cfg.TLS.Service && !e.cfg.TLS.Optional)
+	if n.Port == 0 && placed.ClientPort == like.ClientPort && like.AdminPort != 0 {
+		placed.MessagingPort, placed.AdminPort = like.MessagingPort, like.AdminPort
+	}
+	if like.EtcdPort != 0 { // as far from the client port as there
+		placed.EtcdPort = like.EtcdPort + placed.ClientPort - like.ClientPort
+	}
+	if was == nil {
+		e.addNode(&placed)
+	} else {
+		e.move(was, &placed)
+	}
+	return nil
+}
+
+func (e *editor) move(was, now *config.Node) {
+	if now.AdminIP == "" && slices.Contains(was.IPs, was.AdminIP) {
+		now.AdminIP = now.IPs[0]
+	}
+	for _, entry := range addressEntries(now) {
+		e.text.Set(now.Name, entry.Key, entry.Value)
+	}
+	e.nodes[slices.IndexFunc(e.nodes, func(n config.Node) bool { return n.Name == now.Name })] = *now
+	e.Moved = append(e.Moved, now.Name)
+}
+
+// inherited are the options that a new node takes from the file's first.
+var inherited = []string{"home", "tlog_dir", "tlx_dir", "log_dir", "log_level", "datacentre"}
+
+func (e *editor) addNode(n *config.Node) {
+	entries, first := addressEntries(n), e.text.Section(e.cfg.Nodes[0].Name)
+	shares := slices.ContainsFunc(e.nodes, func(o config.Node) bool { return slices.Contains(o.IPs, n.IPs[0]) })
+	for _, key := range inherited {
+		if entry, ok := first.Lookup(key); ok {
+			if shares && (key == "home" || strings.HasSuffix(key, "_dir")) {
+				entry.Value = strings.TrimSpace(entry.Value) + "-" + n.Name
+			}
+			entries = append(entries, entry)
+		}
+	}
+	if e.cfg.Nodes[0].TLSCert != "" {
+		stem := filepath.Join(filepath.Dir(e.cfg.TLS.CA), n.Name)
+		entries = append(entries, config.Entry{Key: "tls_cert", Value: stem + ".crt"}, config.Entry{Key: "tls_key", Value: stem + ".key"})
+	}
+	e.text.AddSection(n.Name, entries)
+	e.nodes, e.Added = append(e.nodes, *n), append(e.Added, n.Name)
+}
+
+// setGlobal lists the voters. An admin port that others can reach now must not speak plain HTTP any more.
+func (e *editor) setGlobal(incarnation string) {
+	if len(e.Added) > 0 {
+		voters := slices.DeleteFunc(slices.Clone(e.nodes), func(n config.Node) bool { return n.Learner })
+		e.text.Set("global", "cluster", strings.Join((&config.Config{Nodes: voters}).Names(), ", "))
+	}
+	if e.cfg.ClusterIncarnation == "" && incarnation != "" {
+		e.text.Set("global", "cluster_incarnation", incarnation)
+	}
+	if t := &e.cfg.TLS; t.Service && !t.Optional && !t.Admin {
+		e.text.Set("global", "tls_admin", "true")
+	}
+}
+
+// issue makes the certificates of new nodes.
+func issue(cfg *config.Config, added []string) error {
+	if len(added) == 0 || cfg.Node(added[0]).TLSCert == "" {
+		return nil
+	}
+	ca, err := authority.Open(filepath.Dir(cfg.TLS.CA))
+	if err != nil {
+		return fmt.Errorf("new nodes need certificates: %v. Next: run this where the CA's key is", err)
+	}
+	for _, name := range added {
+		if _, err := os.Lstat(ca.KeyPath(name)); err == nil {
+			return fmt.Errorf("%s exists. Next: give the node another name, or remove that file", ca.KeyPath(name))
+		}
+	}
+	for _, name := range added {
+		if err := ca.Issue(authority.Subject{Name: name, Node: true, Hosts: cfg.Node(name).IPs}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,84 @@
+package members
+
+import (
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+)
+
+// fake is a node that tells of one membership after the other, and stays with the last. Without
+// any it is of the old build.
+type fake struct {
+	config.Node
+	mu    sync.Mutex
+	story []client.Membership
+}
+
+func newFake(t *testing.T, name string, story ...client.Membership) *fake {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = l.Close() })
+	f := &fake{Node: config.Node{Name: name, IPs: []string{"127.0.0.1"}, ClientPort: l.Addr().(*net.TCPAddr).Port}, story: story}
+	request := wire.AppendUserHook(wire.AppendPrologue(nil, "ricky"), wire.Consistency{}, wire.HookMembers)
+	go func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			if _, err := io.ReadFull(c, request); err == nil {
+				_, _ = c.Write(f.answer())
+			}
+			_ = c.Close()
+		}
+	}()
+	return f
+}
+
+func (f *fake) answer() []byte {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.story) == 0 {
+		return wire.AppendError(nil, command.CodeUserHookNotFound, wire.HookMembers)
+	}
+	m := f.story[0]
+	f.story, m.Source = f.story[min(1, len(f.story)-1):], f.Name
+	text, _ := json.Marshal(m)
+	return wire.AppendString(wire.AppendOK(nil), text)
+}
+
+// obeys gives it an admin port.
+func (f *fake) obeys(t *testing.T, h http.HandlerFunc) *fake {
+	s := httptest.NewServer(h)
+	t.Cleanup(s.Close)
+	f.AdminPort = s.Listener.Addr().(*net.TCPAddr).Port
+	return f
+}
+
+func fileOf(nodes ...*fake) *config.Config {
+	cfg := &config.Config{File: "f.ini", ClusterID: "ricky"}
+	for _, f := range nodes {
+		cfg.Nodes = append(cfg.Nodes, f.Node)
+	}
+	return cfg
+}
+
+func voter(name string) client.Member { return client.Member{Name: name, Voter: true, Votes: true} }
+
+// known is what a follower says, led what the master a says.
+func known(members ...client.Member) client.Membership {
+	return client.Membership{Cluster: "5a0c91e7", Rule: "majority", Members: members}
+}
+
+func led(members ...client.Member) client.Membership {
+	m := known(members...)
+	m.Master, m.Serving = "a", true
+	return m
+}

@@ -1,0 +1,130 @@
+package members
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+// File writes a configuration file for servers and clients: the members as the cluster knows
+// them, and all else as in the file of cfg, if it has one.
+func File(cfg *config.Config, ms *client.Membership) (string, error) {
+	old := &config.File{}
+	if cfg.File != "" {
+		var err error
+		if old, err = config.Open(cfg.File); err != nil {
+			return "", err
+		}
+	}
+	sections := []string{global(copyOf(old, "global"), cfg.ClusterID, ms).String()}
+	for i := range ms.Members {
+		s := member(copyOf(old, ms.Members[i].Name), &ms.Members[i])
+		if _, ok := s.Lookup("tls_cert"); !ok && cfg.TLS.CA != "" && ms.Protection.Certificate != nil { // where arakoon tls puts them
+			s.set("tls_cert", filepath.Join(filepath.Dir(cfg.TLS.CA), s.Name+".crt"))
+			s.set("tls_key", filepath.Join(filepath.Dir(cfg.TLS.CA), s.Name+".key"))
+		}
+		sections = append(sections, s.String())
+	}
+	for _, s := range old.Sections { // a learner needn't be a member, and other sections aren't nodes
+		if n := cfg.Node(s.Name); s.Name != "global" && old.Section(s.Name) == s && ms.Find(s.Name) == nil && (n == nil || n.Learner) {
+			sections = append(sections, copyOf(old, s.Name).String())
+		}
+	}
+	return strings.Join(sections, "\n"), nil
+}
+
+// listed reports whether a member belongs into cluster: clients must know one that is about to
+// vote, and a file has no witnesses among its learners.
+func listed(m *client.Member) bool { return m.Voter || m.Joining || m.Witness }
+
+func global(s *section, id string, ms *client.Membership) *section {
+	var voters []string
+	for i := range ms.Members {
+		if listed(&ms.Members[i]) {
+			voters = append(voters, ms.Members[i].Name)
+		}
+	}
+	s.set("cluster", strings.Join(voters, ", "))
+	s.set("cluster_id", id)
+	s.set("cluster_incarnation", ms.Cluster)
+	s.set("quorum_rule", when(ms.Rule != core.RuleMajority.String(), ms.Rule))
+	s.set("quorum", "") // without effect, and refused if it exceeds the voters
+	for _, key := range []string{"master", "preferred_masters"} {
+		e, _ := s.Lookup(key)
+		names := strings.Fields(strings.ReplaceAll(e.Value, ",", " "))
+		s.set(key, strings.Join(slices.DeleteFunc(names, func(n string) bool { return !slices.Contains(voters, n) }), ", "))
+	}
+	return s
+}
+
+func member(s *section, m *client.Member) *section {
+	if len(m.IPs) > 0 {
+		s.set("ip", strings.Join(m.IPs, ", "))
+		s.set("client_port", strconv.Itoa(m.ClientPort))
+		s.set("messaging_port", strconv.Itoa(m.MessagingPort))
+		s.set("admin_port", when(m.AdminPort != 0, strconv.Itoa(m.AdminPort)))
+		s.set("admin_ip", m.AdminIP)
+	}
+	s.set("datacentre", m.Datacentre)
+	s.set("witness", when(m.Witness, "true"))
+	s.set("learner", when(!listed(m), "true"))
+	if _, ok := s.Lookup("home"); !ok {
+		s.comment = "# The cluster doesn't know the directories of " + m.Name + ": check home before that node gets this file.\n"
+		s.set("home", configfile.UsualHome)
+	}
+	if _, ok := s.Lookup("log_level"); !ok {
+		s.set("log_level", "info")
+	}
+	return s
+}
+
+func when(on bool, value string) string {
+	if on {
+		return value
+	}
+	return ""
+}
+
+// section is one that is being written.
+type section struct {
+	config.Section
+	comment string
+}
+
+func copyOf(f *config.File, name string) *section {
+	s := &section{Section: config.Section{Name: name}}
+	if old := f.Section(name); old != nil {
+		for _, e := range old.Entries {
+			s.set(e.Key, e.Value)
+		}
+	}
+	return s
+}
+
+// set gives a key a value, where it stands; "" removes it.
+func (s *section) set(key, value string) {
+	switch i := slices.IndexFunc(s.Entries, func(e config.Entry) bool { return e.Key == key }); {
+	case i >= 0 && value == "":
+		s.Entries = slices.Delete(s.Entries, i, i+1)
+	case i >= 0:
+		s.Entries[i].Value = value
+	case value != "":
+		s.Entries = append(s.Entries, config.Entry{Key: key, Value: value})
+	}
+}
+
+func (s *section) String() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s[%s]\n", s.comment, s.Name)
+	for _, e := range s.Entries {
+		fmt.Fprintf(&b, "%s = %s\n", e.Key, e.Value)
+	}
+	return b.String()
+}

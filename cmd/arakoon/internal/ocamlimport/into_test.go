@@ -1,0 +1,90 @@
+package ocamlimport
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	old "github.com/openvstorage/arakoon-go/cmd/arakoon/internal/ocaml/ocamltest"
+	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
+)
+
+// oneNode is a cluster of one that doesn't run.
+func oneNode(t *testing.T) *Nodes {
+	ports, err := localcluster.FreePorts(1)
+	require.NoError(t, err)
+	home := t.TempDir()
+	return &Nodes{Timeout: time.Minute, Configs: []realnet.Config{{ClusterID: "c", Name: "n", LeasePeriod: 500 * time.Millisecond,
+		Nodes: peer.Nodes{{Name: "n", IPs: []string{"127.0.0.1"}, MessagingPort: ports[0]}},
+		Home:  home, TLogDir: home, TLXDir: home, StoreDir: home, TLogMaxSize: 1 << 20}}}
+}
+
+// run starts the node, until stop is called.
+func run(t *testing.T, n *Nodes) (c *Cluster, stop func()) {
+	r := running{ports: map[string]*pipeListener{}}
+	require.NoError(t, r.start(n.Configs))
+	client, err := r.client("c", time.Minute)
+	require.NoError(t, err)
+	return &Cluster{Client: client, Timeout: time.Minute}, func() {
+		require.NoError(t, client.Close())
+		require.NoError(t, r.close())
+	}
+}
+
+// manyKeys is a content of two updates' worth of keys.
+func manyKeys(t *testing.T, prefix string) *Content {
+	var sets [][]byte
+	for n := range progressEvery + 1 {
+		sets = append(sets, old.Set(prefix+string(rune(n)), "v"))
+	}
+	c, _, err := replayed(t, Options{Dirs: logOf(t, 0, old.Value(sets...))})
+	require.NoError(t, err)
+	return c
+}
+
+// interrupted is a context that ends when a part of the keys is stored.
+func interrupted(t *testing.T, progress *Progress) context.Context {
+	ctx, cancel := context.WithCancel(t.Context())
+	t.Cleanup(cancel)
+	*progress = func(text string) {
+		if strings.HasPrefix(text, "stored 1000 ") {
+			cancel()
+		}
+	}
+	return ctx
+}
+
+func TestNodes_DoNotStartOnAPartOfAnImport(t *testing.T) {
+	t.Parallel()
+	n := oneNode(t)
+	home := n.Configs[0].Home
+	require.ErrorIs(t, n.Import(interrupted(t, &n.Progress), manyKeys(t, "first")), context.Canceled)
+	require.ErrorContains(t, CheckFinished(home), "run arakoon import again")
+
+	second := manyKeys(t, "second")
+	require.NoError(t, n.Import(t.Context(), second))
+	require.NoError(t, CheckFinished(home))
+	require.ErrorContains(t, n.Import(t.Context(), second), "only empty directories take an import")
+	c, stop := run(t, n)
+	defer stop()
+	require.ErrorContains(t, c.Import(t.Context(), second), "the cluster holds 1025 keys, and only an empty one")
+}
+
+func TestCluster_ShowsAnImportThatHasNotFinished(t *testing.T) {
+	t.Parallel()
+	c, stop := run(t, oneNode(t))
+	defer stop()
+	content := manyKeys(t, "")
+	require.ErrorContains(t, c.Import(interrupted(t, &c.Progress), content), "with 1000 of 1025 keys stored")
+	require.ErrorContains(t, c.Import(t.Context(), content), "an import into it has not finished")
+
+	_, err := c.Client.DeletePrefix(t.Context(), "")
+	require.NoError(t, err)
+	c.Progress = func(string) { require.NoError(t, c.Client.Set(t.Context(), "of another client", nil)) }
+	require.ErrorContains(t, c.Import(t.Context(), content), "keep other clients away")
+}

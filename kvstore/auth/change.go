@@ -1,0 +1,147 @@
+package auth
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+)
+
+// Apply returns the policy after a change that caller asks for. If that fails it returns p and a
+// *command.Error: CodeDenied, CodeNotFound or CodeBadInput, with a sentence.
+func (p *Policy) Apply(caller string, change command.UserChange) (*Policy, error) {
+	if err := p.CheckUpdate(caller, change); err != nil {
+		return p, err
+	}
+	changed, err := p.changedUser(caller, change)
+	if err != nil {
+		return p, err
+	}
+	next := p.with(change.Subject(), changed)
+	if !slices.ContainsFunc(next.users, (*user).isClusterAdmin) {
+		return p, badInput("%s is the last admin on all keys: grant that role to another user first", change.Subject())
+	}
+	if n := next.Size(); n > MaxBytes {
+		return p, badInput("users, roles and tokens would take %d bytes, at most %d are allowed: remove some first", n, MaxBytes)
+	}
+	return next, nil
+}
+
+func badInput(format string, args ...any) error {
+	return command.Errorf(command.CodeBadInput, format, args...)
+}
+
+// with returns a policy that has u under the name; with a nil u, nobody.
+func (p *Policy) with(name string, u *user) *Policy {
+	users := slices.Clone(p.all())
+	i, found := p.search(name)
+	if found {
+		users = slices.Delete(users, i, i+1)
+	}
+	if u != nil {
+		users = slices.Insert(users, i, u)
+	}
+	return &Policy{users}
+}
+
+// changedUser returns the subject of a change as it is afterwards; nil if it is removed.
+func (p *Policy) changedUser(caller string, change command.UserChange) (*user, error) {
+	u := p.find(change.Subject())
+	if _, adds := change.(command.AddUser); u == nil && !adds {
+		return nil, command.Errorf(command.CodeNotFound, "%s is no user", shown(change.Subject()))
+	}
+	switch change := change.(type) {
+	case command.AddUser:
+		if u != nil {
+			return u, nil
+		}
+		return p.addedUser(caller, change.Name)
+	case command.RemoveUser:
+		return nil, nil
+	case command.GrantRole:
+		return u.withGrant(change.Grant)
+	case command.RevokeRole:
+		return u.withoutGrant(change.Grant)
+	case command.SetToken:
+		return p.withToken(u, string(change.Hash))
+	default:
+		panic(fmt.Sprintf("access: unknown change %T", change))
+	}
+}
+
+func (p *Policy) addedUser(caller, name string) (*user, error) {
+	switch err := command.CheckUserName(name); {
+	case err != nil:
+		return nil, err
+	case !p.Open():
+		return newUser(name, "", nil), nil
+	case caller == command.Anonymous:
+		return nil, badInput("the first user becomes the admin, and this client has no identity: it needs a client certificate first")
+	case caller != name:
+		return nil, badInput("the first user must be the caller's own name, %s, or the caller would lock itself out: add that user first", shown(caller))
+	default:
+		return newUser(name, "", []command.Grant{{Role: command.RoleAdmin}}), nil
+	}
+}
+
+func (u *user) withGrant(g command.Grant) (*user, error) {
+	if err := checkGrant(u.name, g); err != nil {
+		return nil, err
+	}
+	grants := slices.Clone(u.grants)
+	if i, found := slices.BinarySearchFunc(grants, g, byPrefix); found {
+		grants[i] = g
+	} else {
+		grants = slices.Insert(grants, i, g)
+	}
+	return newUser(u.name, u.tokenHash, grants), nil
+}
+
+func byPrefix(a, b command.Grant) int { return strings.Compare(a.Prefix, b.Prefix) }
+
+// checkGrant returns an error unless the user with the name may have g.
+func checkGrant(name string, g command.Grant) error {
+	switch {
+	case !g.Role.Valid():
+		return badInput("there is no %v: choose read, write or admin", g.Role)
+	case len(g.Prefix) > command.MaxGrantBytes:
+		return badInput("a prefix of %d bytes, at most %d are allowed: choose a shorter one", len(g.Prefix), command.MaxGrantBytes)
+	case g.Role == command.RoleAdmin && name == command.Anonymous:
+		return badInput("%s stands for every client without identity, and can't be an admin: grant it read or write", name)
+	default:
+		return nil
+	}
+}
+
+func (u *user) withoutGrant(g command.Grant) (*user, error) {
+	i := slices.Index(u.grants, g)
+	if i < 0 {
+		return nil, command.Errorf(command.CodeNotFound, "%s was not granted the role %v", u.name, g)
+	}
+	return newUser(u.name, u.tokenHash, slices.Delete(slices.Clone(u.grants), i, i+1)), nil
+}
+
+func (p *Policy) withToken(u *user, hash string) (*user, error) {
+	if err := checkToken(u.name, hash); err != nil {
+		return nil, err
+	}
+	if hash != "" && slices.ContainsFunc(p.all(), func(other *user) bool { return other != u && other.tokenHash == hash }) {
+		return nil, badInput("another user has this token: make a new one")
+	}
+	return newUser(u.name, hash, u.grants), nil
+}
+
+// checkToken returns an error unless the user with the name may have a token with this hash.
+func checkToken(name, hash string) error {
+	switch {
+	case hash == "":
+		return nil
+	case len(hash) != command.TokenHashBytes:
+		return badInput("a token's hash of %d bytes: send its SHA-256, which has %d", len(hash), command.TokenHashBytes)
+	case name == command.Anonymous:
+		return badInput("%s stands for every client without identity, and can't have a token: add a user for it", name)
+	default:
+		return nil
+	}
+}

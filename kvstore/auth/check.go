@@ -1,0 +1,229 @@
+package auth
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+)
+
+// CheckUpdate returns nil if user may execute u, else a *command.Error with CodeDenied that names
+// the first role that is missing. The name in an UpdateAs is ignored.
+func (p *Policy) CheckUpdate(user string, u command.Update) error {
+	if p.Open() {
+		return nil
+	}
+	c := caller{user, p.find(user)}
+	return c.denial(c.update(u))
+}
+
+// CheckQuery is CheckUpdate for a query.
+func (p *Policy) CheckQuery(user string, q command.Query) error {
+	if p.Open() {
+		return nil
+	}
+	c := caller{user, p.find(user)}
+	return c.denial(c.query(q))
+}
+
+// Require is CheckUpdate for anything else that needs a role on a prefix, such as a backup.
+func (p *Policy) Require(user string, g command.Grant) error {
+	if p.Open() {
+		return nil
+	}
+	c := caller{user, p.find(user)}
+	return c.denial(c.prefix(g.Role, g.Prefix))
+}
+
+// RequireRange is Require for the keys within bounds.
+func (p *Policy) RequireRange(user string, role command.Role, first, last command.Bound) error {
+	if p.Open() {
+		return nil
+	}
+	c := caller{user, p.find(user)}
+	return c.denial(c.between(role, first, last))
+}
+
+// caller is the client whose command is checked. Its methods return the role that it lacks and on
+// what, in words; "" if it lacks none.
+type caller struct {
+	name string
+	user *user // nil: it is no user
+}
+
+// denial returns the error for what is missing. A caller that is no user is denied even a
+// command that needs no role.
+func (c caller) denial(missing string) error {
+	switch {
+	case c.user == nil && missing == "":
+		return command.Errorf(command.CodeDenied, "%s is no user, and has no role", shown(c.name))
+	case c.user == nil:
+		return command.Errorf(command.CodeDenied, "%s is no user, and lacks the role %s", shown(c.name), missing)
+	case missing != "":
+		return command.Errorf(command.CodeDenied, "%s lacks the role %s", c.name, missing)
+	default:
+		return nil
+	}
+}
+
+// shown returns a name for a message: quoted and cut unless a user may have it.
+func shown(name string) string {
+	if command.CheckUserName(name) != nil {
+		return command.QuoteShort(name)
+	}
+	return name
+}
+
+func (c caller) update(u command.Update) (missing string) {
+	switch u := u.(type) {
+	case command.Set:
+		return c.key(command.RoleWrite, u.Key)
+	case command.Delete:
+		return c.key(command.RoleWrite, u.Key)
+	case command.DeletePrefix:
+		return c.prefix(command.RoleWrite, u.Prefix)
+	case command.Confirm:
+		return c.key(command.RoleWrite, u.Key)
+	case command.TestAndSet:
+		return c.key(command.RoleWrite, u.Key)
+	case command.Replace:
+		return c.key(command.RoleWrite, u.Key)
+	case command.Assert:
+		return c.key(command.RoleRead, u.Key)
+	case command.AssertExists:
+		return c.key(command.RoleRead, u.Key)
+	case command.AssertRange:
+		return c.prefix(command.RoleRead, u.Prefix)
+	case command.Sequence:
+		return c.sequence(u.Updates)
+	case command.UserFunction:
+		return c.prefix(command.RoleWrite, "")
+	case command.Nop, command.Revised: // the store looks into the latter
+		return ""
+	case command.EnableFeature:
+		return c.prefix(command.RoleAdmin, "")
+	case command.UpdateAs:
+		return c.update(u.Update)
+	case command.UserChange:
+		return c.userChange(u)
+	default:
+		panic(fmt.Sprintf("access: unknown update %T", u))
+	}
+}
+
+func (c caller) sequence(steps []command.Update) (missing string) {
+	for _, step := range steps {
+		if missing = c.update(step); missing != "" {
+			break
+		}
+	}
+	return missing
+}
+
+func (c caller) userChange(change command.UserChange) (missing string) {
+	switch change := change.(type) {
+	case command.GrantRole:
+		return c.prefix(command.RoleAdmin, change.Grant.Prefix)
+	case command.RevokeRole:
+		return c.prefix(command.RoleAdmin, change.Grant.Prefix)
+	case command.SetToken:
+		if change.User == c.name {
+			return ""
+		}
+	default:
+	}
+	return c.prefix(command.RoleAdmin, "")
+}
+
+func (c caller) query(q command.Query) (missing string) {
+	switch q := q.(type) {
+	case command.Get:
+		return c.key(command.RoleRead, q.Key)
+	case command.Exists:
+		return c.key(command.RoleRead, q.Key)
+	case command.Assert:
+		return c.key(command.RoleRead, q.Key)
+	case command.AssertExists:
+		return c.key(command.RoleRead, q.Key)
+	case command.MultiGet:
+		return c.readKeys(q.Keys)
+	case command.MultiGetOption:
+		return c.readKeys(q.Keys)
+	case command.Range:
+		return c.between(command.RoleRead, q.First, q.Last)
+	case command.RangeEntries:
+		return c.between(command.RoleRead, q.First, q.Last)
+	case command.RevRangeEntries:
+		return c.between(command.RoleRead, q.Low, q.High)
+	case command.PrefixKeys:
+		return c.prefix(command.RoleRead, q.Prefix)
+	case command.KeyCount:
+		return c.prefix(command.RoleRead, "")
+	case command.ListUsers, command.ListFeatures:
+		return ""
+	case command.QueryAs:
+		return c.query(q.Query)
+	default:
+		panic(fmt.Sprintf("access: unknown query %T", q))
+	}
+}
+
+func (c caller) key(role command.Role, key string) (missing string) {
+	if c.user.has(role, key) {
+		return ""
+	}
+	return role.String() + " on " + command.QuoteShort(key)
+}
+
+func (c caller) prefix(role command.Role, prefix string) (missing string) {
+	if c.user.has(role, prefix) {
+		return ""
+	}
+	return command.Grant{Role: role, Prefix: prefix}.String()
+}
+
+func (c caller) readKeys(keys []string) (missing string) {
+	for _, key := range keys {
+		if missing = c.key(command.RoleRead, key); missing != "" {
+			break
+		}
+	}
+	return missing
+}
+
+// between allows a range in which no key can be, and one that ends before the first key behind
+// the prefix that covers its lowest key.
+func (c caller) between(role command.Role, first, last command.Bound) (missing string) {
+	lowest := lowestKey(first)
+	if !last.AdmitsAsUpper(lowest) {
+		return ""
+	}
+	if prefix, found := c.user.covering(role, lowest); found {
+		if _, end := command.PrefixBounds(prefix); !end.Some || !last.AdmitsAsUpper(end.Key) {
+			return ""
+		}
+	}
+	if !first.Some && !last.Some {
+		return command.Grant{Role: role}.String()
+	}
+	return fmt.Sprintf("%v on the range from %s to %s", role, cmp.Or(boundKey(first), "the first key"), cmp.Or(boundKey(last), "the last key"))
+}
+
+// lowestKey returns the lowest key that a lower bound admits.
+func lowestKey(b command.Bound) (key string) {
+	if b.Some {
+		key = b.Key
+	}
+	if !b.Inclusive {
+		key += "\x00"
+	}
+	return key
+}
+
+// boundKey quotes the key of a bound; "" if that is open.
+func boundKey(b command.Bound) string {
+	if !b.Some {
+		return ""
+	}
+	return command.QuoteShort(b.Key)
+}

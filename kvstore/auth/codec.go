@@ -1,0 +1,104 @@
+package auth
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core/le"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+)
+
+// The encoding of a policy, little-endian. That of an open cluster is empty. There is one
+// encoding of every policy: what Decode accepts, Encode writes again.
+//
+//	policy := version u8 (1), users to the end
+//	user   := name, token hash, count u16, grants
+//	grant  := role u8, prefix
+//	name, token hash, prefix := length u16, bytes
+const (
+	encodingVersion = 1
+	userHeader      = 3 * 2
+	grantHeader     = 1 + 2
+)
+
+// MaxBytes is the largest encoding. It must fit the manifest of a snapshot.
+const MaxBytes = 56 << 10
+
+// ErrMalformed is wrapped by every error of Decode.
+var ErrMalformed = errors.New("access: malformed policy")
+
+// Size returns the length of the encoding in bytes.
+func (p *Policy) Size() int {
+	if p.Open() {
+		return 0
+	}
+	size := 1
+	for _, u := range p.users {
+		size += userHeader + len(u.name) + len(u.tokenHash)
+		for _, g := range u.grants {
+			size += grantHeader + len(g.Prefix)
+		}
+	}
+	return size
+}
+
+// Encode returns the encoding, which holds the hashes of tokens; nil for an open cluster.
+func (p *Policy) Encode() []byte {
+	if p.Open() {
+		return nil
+	}
+	b := append(make([]byte, 0, p.Size()), encodingVersion)
+	for _, u := range p.users {
+		b = appendString(appendString(b, u.name), u.tokenHash)
+		b = binary.LittleEndian.AppendUint16(b, uint16(len(u.grants)))
+		for _, g := range u.grants {
+			b = appendString(append(b, byte(g.Role)), g.Prefix)
+		}
+	}
+	return b
+}
+
+func appendString(b []byte, s string) []byte {
+	return append(binary.LittleEndian.AppendUint16(b, uint16(len(s))), s...)
+}
+
+// Decode reads what Encode wrote, and keeps nothing of b.
+func Decode(b []byte) (*Policy, error) {
+	if len(b) == 0 {
+		return nil, nil
+	}
+	if len(b) > MaxBytes || b[0] != encodingVersion {
+		return nil, fmt.Errorf("%w: version %d, %d bytes", ErrMalformed, b[0], len(b))
+	}
+	p := &Policy{}
+	for r := (le.Reader{Rest: b[1:]}); len(r.Rest) > 0; {
+		u := decodeUser(&r)
+		if n := len(p.users); u == nil || n > 0 && p.users[n-1].name >= u.name {
+			return nil, fmt.Errorf("%w: user number %d", ErrMalformed, n+1)
+		}
+		p.users = append(p.users, u)
+	}
+	if !slices.ContainsFunc(p.users, (*user).isClusterAdmin) {
+		return nil, fmt.Errorf("%w: no admin on all keys", ErrMalformed)
+	}
+	return p, nil
+}
+
+// decodeUser returns nil for bytes that are no user.
+func decodeUser(r *le.Reader) *user {
+	name, hash := r.Text(), r.Text()
+	var grants []command.Grant
+	for n := range int(r.U16()) {
+		g := command.Grant{Role: command.Role(r.U8()), Prefix: r.Text()}
+		if checkGrant(name, g) != nil || n > 0 && byPrefix(grants[n-1], g) >= 0 {
+			return nil
+		}
+		grants = append(grants, g)
+	}
+	if r.Failed || command.CheckUserName(name) != nil || checkToken(name, hash) != nil {
+		return nil
+	}
+	return newUser(name, hash, grants)
+}

@@ -1,0 +1,99 @@
+package changefeed
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/watch"
+)
+
+func (h *History) bytes() (n int) {
+	for _, r := range h.runs {
+		n += runOverhead + len(r.changes)
+	}
+	return n
+}
+
+// Limit: changes kept for watchers
+func TestRecorder_KeepsWholeInstancesWithinItsBound(t *testing.T) {
+	const bound = 200 << 10
+	r, rng := NewRecorder(bound), rand.New(rand.NewPCG(1, 2))
+	noted := []int{0} // bytes, by instance
+	for i := core.Instance(1); i < 2000; i++ {
+		noted = append(noted, 0)
+		for range rng.IntN(8) {
+			value := make([]byte, rng.IntN(2<<rng.IntN(18)))
+			r.Note(watch.Set, "key", value)
+			noted[i] += len(watch.AppendChange(nil, watch.Set, "key", value))
+			require.LessOrEqual(t, r.History().bytes(), bound)
+		}
+		r.EndInstance()
+		h := r.History()
+		require.Equal(t, i, h.Through)
+		require.True(t, h.Base < i || noted[i] > bound-8*runOverhead, "instance %d fits, and is not kept", i)
+		kept := 0
+		for _, run := range h.between(h.Base, h.Base+1) {
+			kept += len(run.changes)
+		}
+		require.True(t, h.Base == i || kept == noted[h.Base+1], "the oldest instance has %d bytes", kept)
+	}
+}
+
+func TestRecorder_ASetAllocatesNothing(t *testing.T) {
+	r, value := NewRecorder(1<<20), make([]byte, 100)
+	require.Zero(t, testing.AllocsPerRun(10_000, func() { r.Note(watch.Set, "key", value) }))
+}
+
+func TestIndex_WakesThoseThatAChangeConcerns(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	word := func() string { return fmt.Sprintf("%04b", rng.IntN(16))[:rng.IntN(5)] }
+	for range 2000 {
+		var x Index
+		kind, key := watch.Kind(1+rng.IntN(3)), word()
+		woken, concerned := map[string]int{}, map[string]int{}
+		for range 8 {
+			prefix := word()
+			if s := x.Subscribe(prefix, func() { woken[prefix]++ }); rng.IntN(4) == 0 {
+				x.Unsubscribe(s)
+			} else if strings.HasPrefix(key, prefix) || kind == watch.DeletePrefix && strings.HasPrefix(prefix, key) {
+				concerned[prefix]++
+			}
+		}
+		r := NewRecorder(1 << 10)
+		r.Note(kind, key, nil)
+		r.EndInstance()
+		x.Advance(r.History(), 0)
+		require.Empty(t, woken, "it is not published yet")
+		x.Advance(r.History(), 1)
+		require.Equal(t, concerned, woken, "%v %q", kind, key)
+	}
+}
+
+// historyOnly is a node whose views must not be needed.
+type historyOnly struct {
+	Store
+	*Recorder
+}
+
+func (h historyOnly) History() *History { return h.Recorder.History() }
+
+func TestWatcher_KeepsItsPlaceWhileOtherKeysFillTheHistory(t *testing.T) {
+	var x Index
+	node, cluster := historyOnly{Recorder: NewRecorder(1 << 10)}, core.Incarnation{1}
+	w, s := NewWatcher("mine", watch.Place{Cluster: cluster}, cluster), x.Subscribe("mine", func() {})
+	for _, key := range append(strings.Fields(strings.Repeat("other ", 100)), "mine") {
+		node.Note(watch.Delete, key, nil)
+		node.EndInstance()
+		x.Advance(node.History(), node.History().Through)
+	}
+	require.NotZero(t, node.History().Base)
+	message, more, err := w.Next(node, x.Poll(s), 100)
+	require.NoError(t, err)
+	require.False(t, more)
+	require.Equal(t, watch.AppendPart(nil, watch.Part{Place: watch.Place{Instance: 101}, Changes: watch.AppendChange(nil, watch.Delete, "mine", nil)}), message)
+}

@@ -1,0 +1,165 @@
+package memtree
+
+import "slices"
+
+// owner stands for a Map between two of its clones. Only that Map can reach what has this owner, so it may
+// change it in place. The byte gives each owner an address of its own.
+type owner struct{ _ byte }
+
+// node is a leaf, with a value per key, or an inner node, with one child more than keys. There key i is
+// above all keys below child i, and not above any below child i+1. No node in a tree is empty.
+type node[V any] struct {
+	keys     *keys
+	children []*node[V] // nil in a leaf
+	values   []V
+	size     int // entries in the subtree
+	owner    *owner
+}
+
+// newLeaf returns a leaf with a copy of the values. One allocation has the node and room for all values.
+func newLeaf[V any](o *owner, k *keys, values []V) *node[V] {
+	n := new(struct {
+		node[V]
+		room [maxKeys]V
+	})
+	n.keys, n.values, n.size, n.owner = k, append(n.room[:0], values...), len(values), o
+	return &n.node
+}
+
+// newInner is like newLeaf for an inner node.
+func newInner[V any](o *owner, k *keys, children []*node[V], size int) *node[V] {
+	n := new(struct {
+		node[V]
+		room [maxKeys + 1]*node[V]
+	})
+	n.keys, n.children, n.size, n.owner = k, append(n.room[:0], children...), size, o
+	return &n.node
+}
+
+func (n *node[V]) leaf() bool { return n.children == nil }
+func (n *node[V]) full() bool { return n.keys.count == maxKeys }
+
+// childFor returns the index of the child below which key belongs.
+func (n *node[V]) childFor(key string) int {
+	i, found := n.keys.search(key)
+	if found {
+		i++
+	}
+	return i
+}
+
+// ownedBy returns the node if o may change it, and else a copy that it may change.
+func (n *node[V]) ownedBy(o *owner) *node[V] {
+	switch {
+	case n.owner == o:
+		return n
+	case n.leaf():
+		return newLeaf(o, n.keys, n.values)
+	default:
+		return newInner(o, n.keys, n.children, n.size)
+	}
+}
+
+// The methods below change their node, so they are for the result of ownedBy.
+
+// ownChild returns child i, ready to be changed.
+func (n *node[V]) ownChild(i int) *node[V] {
+	if n.children[i].owner != n.owner {
+		n.children[i] = n.children[i].ownedBy(n.owner)
+	}
+	return n.children[i]
+}
+
+// ownKeys returns the keys, ready to be changed.
+func (n *node[V]) ownKeys() *keys {
+	if n.keys.owner != n.owner {
+		n.keys = new(*n.keys)
+		n.keys.owner = n.owner
+	}
+	return n.keys
+}
+
+// slot is Map.Slot below a node that is not full. It splits full nodes on its way down, so that no split has
+// to go up again.
+func (n *node[V]) slot(key string, keep func(string) string) (value *V, added bool) {
+	if n.leaf() {
+		return n.slotInLeaf(key, keep)
+	}
+	i := n.childFor(key)
+	if n.ownChild(i).full() {
+		n.splitChild(i)
+		i = n.childFor(key)
+	}
+	if value, added = n.children[i].slot(key, keep); added {
+		n.size++
+	}
+	return value, added
+}
+
+func (n *node[V]) slotInLeaf(key string, keep func(string) string) (value *V, added bool) {
+	i, found := n.keys.search(key)
+	if !found {
+		var zero V
+		n.ownKeys().insert(i, keep(key))
+		n.values = slices.Insert(n.values, i, zero)
+		n.size++
+	}
+	return &n.values[i], !found
+}
+
+// splitChild moves the upper half of child i into a new child behind it.
+func (n *node[V]) splitChild(i int) {
+	const half = maxKeys / 2
+	left := n.ownChild(i)
+	upper := new(*left.ownKeys())
+	n.ownKeys().insert(i, upper.whole[half])
+	left.keys.keepOnly(0, half)
+	var right *node[V]
+	if left.leaf() {
+		upper.keepOnly(half, maxKeys)
+		right = newLeaf(n.owner, upper, left.values[half:])
+		left.values = slices.Delete(left.values, half, maxKeys)
+	} else {
+		upper.keepOnly(half+1, maxKeys)
+		right = newInner(n.owner, upper, left.children[half+1:], sizeOf(left.children[half+1:]))
+		left.children = slices.Delete(left.children, half+1, maxKeys+1)
+	}
+	left.size -= right.size
+	n.children = slices.Insert(n.children, i+1, right)
+}
+
+func sizeOf[V any](nodes []*node[V]) (size int) {
+	for _, n := range nodes {
+		size += n.size
+	}
+	return size
+}
+
+// remove is Map.Remove below a node. It returns how many entries it has removed.
+func (n *node[V]) remove(from string, count int) (removed int) {
+	if n.leaf() {
+		i, _ := n.keys.search(from)
+		removed = min(count, n.size-i)
+		n.ownKeys().remove(i, i+removed)
+		n.values = slices.Delete(n.values, i, i+removed)
+	} else {
+		removed = n.removeFromChildren(from, count)
+	}
+	n.size -= removed
+	return removed
+}
+
+func (n *node[V]) removeFromChildren(from string, count int) (removed int) {
+	for i := n.childFor(from); i < len(n.children) && removed < count; {
+		removed += n.ownChild(i).remove(from, count-removed)
+		if n.children[i].size > 0 {
+			i++
+			continue
+		}
+		if n.children = slices.Delete(n.children, i, i+1); len(n.children) > 0 {
+			separator := max(i-1, 0)
+			n.ownKeys().remove(separator, separator+1)
+		}
+	}
+	return removed
+}

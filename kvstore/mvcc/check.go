@@ -1,0 +1,136 @@
+package mvcc
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Check returns the Error for a request that no state could accept, or nil. Execute and Query
+// check again; a caller saves the way through the log by it, and may Encode only what has passed.
+func Check(request Request) error { return Result{Refusal: check(request)}.Err() }
+
+func check(request Request) Error {
+	switch r := request.(type) {
+	case Put, DeleteRange, Range:
+		return checkOperation(r, 0)
+	case Txn:
+		return checkWholeTxn(r)
+	case Grant:
+		return refuseIf(r.TTL > MaxTTL, ErrTTLTooLarge)
+	case Expire:
+		return refuseIf(len(r.Leases) > MaxSteps, ErrTooManyOperations)
+	case Compact, Revoke, Renewed, Tick, GetLease, ListLeases:
+		return 0
+	default:
+		return ErrMalformed
+	}
+}
+
+func refuseIf(bad bool, refusal Error) Error {
+	if bad {
+		return refusal
+	}
+	return 0
+}
+
+// checkOperation checks a part of a Txn, whose own lists may have room operations.
+func checkOperation(operation Request, room int) Error {
+	switch o := operation.(type) {
+	case Put:
+		return cmp.Or(
+			refuseIf(o.Key == "", ErrEmptyKey),
+			refuseIf(o.IgnoreValue && len(o.Value) > 0, ErrValueProvided),
+			refuseIf(o.IgnoreLease && o.Lease != 0, ErrLeaseProvided),
+			refuseIf(len(o.Key) > MaxKeyBytes || len(o.Value) > MaxValueBytes, ErrRequestTooLarge))
+	case DeleteRange:
+		return checkSpan(o.Span)
+	case Range:
+		return cmp.Or(checkSpan(o.Span), refuseIf(o.SortBy > FieldValue, ErrInvalidSort))
+	case Txn:
+		return checkTxn(o, room)
+	default:
+		return ErrMalformed
+	}
+}
+
+func checkSpan(s Span) Error { return refuseIf(s.Key == "", ErrEmptyKey) }
+
+func checkTxn(t Txn, room int) (refusal Error) {
+	room -= max(len(t.If), len(t.Then), len(t.Else))
+	if room < 0 {
+		return ErrTooManyOperations
+	}
+	for _, c := range t.If {
+		unknown := c.Field == FieldKey || c.Field > FieldLease || c.Relation > NotEqual
+		refusal = cmp.Or(refusal, checkSpan(c.Span), refuseIf(unknown, ErrMalformed))
+	}
+	for _, operation := range slices.Concat(t.Then, t.Else) {
+		refusal = cmp.Or(refusal, checkOperation(operation, room))
+	}
+	return refusal
+}
+
+func checkWholeTxn(t Txn) Error {
+	if refusal := checkTxn(t, MaxOperations); refusal != 0 {
+		return refusal
+	}
+	steps := -1 // t itself is none
+	walk(t, func(r Request) {
+		nested, _ := r.(Txn)
+		steps += 1 + len(nested.If)
+	})
+	if steps > MaxSteps {
+		return ErrTooManyOperations
+	}
+	_, twice := writesOf(t)
+	return refuseIf(twice, ErrDuplicateKey)
+}
+
+// walk visits a request and all operations in it, on both branches.
+func walk(request Request, visit func(Request)) {
+	visit(request)
+	if t, ok := request.(Txn); ok {
+		for _, operation := range slices.Concat(t.Then, t.Else) {
+			walk(operation, visit)
+		}
+	}
+}
+
+// write is a Put or a DeleteRange.
+type write struct {
+	span Span
+	put  bool
+}
+
+// clashes reports whether both may change one key. Of two deletes only the first does.
+func (w write) clashes(other write) bool {
+	return w.put && other.span.Covers(w.span.Key) || other.put && w.span.Covers(other.span.Key)
+}
+
+// writesOf returns what an operation may write, and whether one execution may change a key twice.
+// History relies on it that none does: it has one event per key and revision.
+func writesOf(operation Request) (writes []write, twice bool) {
+	switch o := operation.(type) {
+	case Put:
+		return []write{{Span{Key: o.Key}, true}}, false
+	case DeleteRange:
+		return []write{{o.Span, false}}, false
+	case Txn:
+		then, twiceInThen := writesOfList(o.Then)
+		otherwise, twiceInElse := writesOfList(o.Else)
+		return append(then, otherwise...), twiceInThen || twiceInElse
+	default:
+		return nil, false
+	}
+}
+
+func writesOfList(operations []Request) (all []write, twice bool) {
+	for _, operation := range operations {
+		writes, twice := writesOf(operation)
+		if twice || slices.ContainsFunc(writes, func(w write) bool { return slices.ContainsFunc(all, w.clashes) }) {
+			return nil, true
+		}
+		all = append(all, writes...)
+	}
+	return all, false
+}

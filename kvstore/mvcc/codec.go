@@ -1,0 +1,311 @@
+package mvcc
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// The encoding. A request is its kind in one byte, then its fields in the order of the methods
+// below. Numbers are zigzag varints; strings and lists have their length in front. One method
+// per type both writes and reads, so the two can't differ.
+const (
+	kindPut = iota + 1
+	kindDeleteRange
+	kindRange
+	kindTxn
+	kindCompact
+	kindGrant
+	kindRevoke
+	kindRenewed
+	kindExpire
+	kindTick
+	kindGetLease
+	kindListLeases
+)
+
+// Encode returns the encoding of a request that has passed Check.
+func Encode(request Request) []byte {
+	c := codec{data: make([]byte, 0, 64)}
+	c.request(&request)
+	return c.data
+}
+
+// Decode reads what Encode wrote, or fails with an Error. The values of the request are parts of encoded.
+func Decode(encoded []byte) (Request, error) {
+	request, refusal := decode(encoded)
+	return request, Result{Refusal: refusal}.Err()
+}
+
+func decode(encoded []byte) (request Request, refusal Error) {
+	if len(encoded) > MaxRequestBytes {
+		return nil, ErrRequestTooLarge
+	}
+	c := codec{data: encoded, reading: true, elements: MaxSteps}
+	if c.request(&request); !c.done() {
+		return nil, ErrMalformed
+	}
+	return request, 0
+}
+
+// EncodeResult returns the encoding of a result.
+func EncodeResult(r Result) []byte {
+	var c codec
+	c.result(&r)
+	return c.data
+}
+
+// DecodeResult reads what EncodeResult wrote, or fails with ErrMalformed. The values of the result
+// are parts of encoded.
+func DecodeResult(encoded []byte) (r Result, err error) {
+	const smallestElement = 6 // an Entry
+	c := codec{data: encoded, reading: true, elements: int64(len(encoded) / smallestElement)}
+	if c.result(&r); !c.done() {
+		return Result{}, ErrMalformed
+	}
+	return r, nil
+}
+
+// EncodePart returns the encoding of a part with at most MaxSteps leases and entries.
+func EncodePart(p Part) []byte {
+	var c codec
+	c.part(&p)
+	return c.data
+}
+
+// decodePart returns the zero Part, which is not well formed, for what EncodePart didn't write.
+func decodePart(encoded []byte) (p Part) {
+	c := codec{data: encoded, reading: true, elements: MaxSteps}
+	if c.part(&p); !c.done() {
+		return Part{}
+	}
+	return p
+}
+
+// codec appends to data, or consumes it. After a failure it reads zeros.
+type codec struct {
+	data     []byte
+	reading  bool
+	failed   bool
+	elements int64 // that all lists together may still have: bounds what hostile bytes allocate
+	depth    int   // of lists
+}
+
+func (c *codec) done() bool { return !c.failed && len(c.data) == 0 }
+
+func (c *codec) fail() { c.failed, c.data = true, nil }
+
+func (c *codec) numbers(fields ...*int64) {
+	for _, field := range fields {
+		if !c.reading {
+			c.data = binary.AppendVarint(c.data, *field)
+		} else if n, size := binary.Varint(c.data); size > 0 {
+			*field, c.data = n, c.data[size:]
+		} else {
+			c.fail()
+		}
+	}
+}
+
+func small[T ~uint8](c *codec, field *T) {
+	switch {
+	case !c.reading:
+		c.data = append(c.data, byte(*field))
+	case len(c.data) > 0:
+		*field, c.data = T(c.data[0]), c.data[1:]
+	default:
+		c.fail()
+	}
+}
+
+// flags puts up to eight into one byte.
+func (c *codec) flags(fields ...*bool) {
+	var bits uint8
+	for i, field := range fields {
+		if *field {
+			bits |= 1 << i
+		}
+	}
+	if small(c, &bits); !c.reading {
+		return
+	}
+	for i, field := range fields {
+		*field = bits&(1<<i) != 0
+	}
+	if bits>>len(fields) != 0 {
+		c.fail()
+	}
+}
+
+func text[T string | []byte](c *codec, field *T) {
+	n := int64(len(*field))
+	switch c.numbers(&n); {
+	case !c.reading:
+		c.data = append(c.data, *field...)
+	case n < 0 || n > int64(len(c.data)):
+		c.fail()
+	case n > 0:
+		*field, c.data = T(slices.Clip(c.data[:n])), c.data[n:]
+	}
+}
+
+func list[T any](c *codec, field *[]T, element func(*codec, *T)) {
+	n := int64(len(*field))
+	if c.numbers(&n); c.reading && n != 0 {
+		if n < 0 || n > c.elements || c.depth > MaxOperations {
+			c.fail()
+			return
+		}
+		*field, c.elements = make([]T, n), c.elements-n
+	}
+	c.depth++
+	for i := range *field {
+		element(c, &(*field)[i])
+	}
+	c.depth--
+}
+
+func kindOf(request Request) uint8 {
+	switch request.(type) {
+	case Put:
+		return kindPut
+	case DeleteRange:
+		return kindDeleteRange
+	case Range:
+		return kindRange
+	case Txn:
+		return kindTxn
+	case Compact:
+		return kindCompact
+	case Grant:
+		return kindGrant
+	case Revoke:
+		return kindRevoke
+	case Renewed:
+		return kindRenewed
+	case Expire:
+		return kindExpire
+	case Tick:
+		return kindTick
+	case GetLease:
+		return kindGetLease
+	case ListLeases:
+		return kindListLeases
+	default:
+		return 0
+	}
+}
+
+func (c *codec) request(r *Request) {
+	kind := kindOf(*r)
+	switch small(c, &kind); kind {
+	case kindPut:
+		variant(c, r, c.put)
+	case kindDeleteRange:
+		variant(c, r, func(d *DeleteRange) { c.span(&d.Span); c.flags(&d.Previous) })
+	case kindRange:
+		variant(c, r, c.rangeRequest)
+	case kindTxn:
+		variant(c, r, c.txn)
+	case kindCompact:
+		variant(c, r, func(q *Compact) { c.numbers(&q.Revision) })
+	case kindGrant:
+		variant(c, r, func(g *Grant) { c.numbers(&g.ID, &g.TTL, &g.Clock) })
+	case kindRevoke:
+		variant(c, r, func(q *Revoke) { c.numbers(&q.ID) })
+	case kindRenewed:
+		variant(c, r, func(q *Renewed) { c.leaseRef(&q.Lease) })
+	case kindExpire:
+		variant(c, r, func(e *Expire) { list(c, &e.Leases, (*codec).leaseRef) })
+	case kindTick:
+		variant(c, r, func(t *Tick) { c.numbers(&t.Clock) })
+	case kindGetLease:
+		variant(c, r, func(g *GetLease) { c.numbers(&g.ID); c.flags(&g.Keys) })
+	case kindListLeases:
+		variant(c, r, func(*ListLeases) {})
+	default:
+		c.fail()
+	}
+}
+
+// variant writes or reads the fields of a request of type T.
+func variant[T Request](c *codec, r *Request, fields func(*T)) {
+	request, _ := (*r).(T)
+	if fields(&request); c.reading {
+		*r = request
+	}
+}
+
+func (c *codec) span(s *Span) {
+	text(c, &s.Key)
+	text(c, &s.End)
+}
+
+func (c *codec) put(p *Put) {
+	text(c, &p.Key)
+	c.numbers(&p.Lease)
+	c.flags(&p.Previous, &p.IgnoreValue, &p.IgnoreLease)
+	text(c, &p.Value)
+}
+
+func (c *codec) rangeRequest(r *Range) {
+	c.span(&r.Span)
+	c.numbers(&r.Revision, &r.Limit, &r.MinModRevision, &r.MaxModRevision, &r.MinCreateRevision, &r.MaxCreateRevision)
+	small(c, &r.SortBy)
+	c.flags(&r.Descending, &r.KeysOnly, &r.CountOnly)
+}
+
+func (c *codec) txn(t *Txn) {
+	list(c, &t.If, (*codec).compare)
+	list(c, &t.Then, (*codec).request)
+	list(c, &t.Else, (*codec).request)
+}
+
+func (c *codec) compare(q *Compare) {
+	c.span(&q.Span)
+	small(c, &q.Field)
+	small(c, &q.Relation)
+	c.numbers(&q.Number)
+	text(c, &q.Value)
+}
+
+func (c *codec) leaseRef(l *LeaseRef) { c.numbers(&l.ID, &l.Serial) }
+
+func (c *codec) result(r *Result) {
+	small(c, &r.Refusal)
+	c.numbers(&r.Revision, &r.Count)
+	c.flags(&r.More, &r.Succeeded)
+	list(c, &r.Entries, (*codec).entry)
+	list(c, &r.Results, (*codec).result)
+	list(c, &r.Leases, (*codec).lease)
+}
+
+func (c *codec) entry(e *Entry) {
+	text(c, &e.Key)
+	c.version(e)
+}
+
+// version is an entry without its key, as the map stores it.
+func (c *codec) version(e *Entry) {
+	c.numbers(&e.CreateRevision, &e.ModRevision, &e.Version, &e.Lease)
+	text(c, &e.Value)
+}
+
+func (c *codec) lease(l *Lease) {
+	c.numbers(&l.ID, &l.Serial, &l.TTL, &l.GrantedAt, &l.Keys, &l.Bytes)
+	c.flags(&l.Renewed)
+}
+
+func (c *codec) counters(n *Counters) {
+	c.numbers(&n.Revision, &n.Compacted, &n.Clock, &n.Keys, &n.Leases, &n.Grants, &n.HistoryBytes,
+		&n.oldest, &n.runFirst, &n.runBytes)
+	if n.Restoring || c.reading && len(c.data) > 0 { // the byte is there only during a restore
+		c.flags(&n.Restoring)
+	}
+}
+
+func (c *codec) part(p *Part) {
+	c.numbers(&p.ID, &p.Number, &p.Revision)
+	c.flags(&p.Last)
+	list(c, &p.Leases, (*codec).lease)
+	list(c, &p.Entries, (*codec).entry)
+}

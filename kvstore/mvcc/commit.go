@@ -1,0 +1,71 @@
+package mvcc
+
+// commit writes what a request has changed. It reads nothing, so it can't fail half-way.
+func (s *state) commit(space Space, before Counters) {
+	s.counters.Revision = s.revision()
+	for place, c := range s.changes {
+		s.writeCurrent(space, c)
+		s.writeHistory(space, c, place)
+	}
+	s.writeLeases(space)
+	s.writeRuns(space, before)
+	if s.counters != before {
+		s.writeCounters(space)
+	}
+}
+
+func (s *state) writeCounters(space Space) {
+	c := codec{data: make([]byte, 0, 48)}
+	c.counters(&s.counters)
+	space.Set(countersKey, c.data)
+}
+
+func (s *state) writeLeases(space Space) {
+	s.leases.Scan(func(id int64, l *Lease) bool {
+		writeLease(space, id, l)
+		return true
+	})
+}
+
+func (s *state) writeCurrent(space Space, c *change) {
+	key := c.new.Key
+	if s.counters.Keys += c.addedKeys(); c.new.exists() {
+		space.Set(currentPrefix+key, encodeVersion(c.new))
+	} else {
+		space.Delete(currentPrefix + key)
+	}
+	if c.old.Lease != c.new.Lease && c.old.Lease != 0 {
+		space.Delete(attachedTo(c.old.Lease) + key)
+	}
+	if c.old.Lease != c.new.Lease && c.new.Lease != 0 {
+		space.Set(attachedTo(c.new.Lease)+key, []byte{})
+	}
+}
+
+// writeHistory puts an event and the version that it ends into the same run, so that the
+// previous value lives as long as the event.
+func (s *state) writeHistory(space Space, c *change, place int) {
+	n, key, kind := &s.counters, c.new.Key, byte(eventDelete)
+	add := func(key string, value []byte) {
+		size := int64(len(key) + len(value))
+		n.runBytes, n.HistoryBytes = n.runBytes+size, n.HistoryBytes+size
+		space.Set(key, value)
+	}
+	if c.old.exists() {
+		add(endedKey(n.runFirst, key, n.Revision), encodeVersion(c.old))
+	}
+	if c.new.exists() {
+		kind = eventPut
+	}
+	add(eventKey(n.runFirst, n.Revision, place), append([]byte{kind}, key...))
+}
+
+func writeLease(space Space, id int64, l *Lease) {
+	if l == nil {
+		space.Delete(leaseKey(id))
+		return
+	}
+	var c codec
+	c.lease(l)
+	space.Set(leaseKey(id), c.data)
+}

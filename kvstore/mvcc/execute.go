@@ -1,0 +1,61 @@
+package mvcc
+
+import "cmp"
+
+// Execute applies an encoded request to the key space. Result and writes depend on nothing but
+// the two arguments. A refused request has written nothing.
+func Execute(space Space, encoded []byte) Result {
+	s := open(space, MaxReadBytes, MaxResultBytes)
+	before := s.counters
+	request, refusal := decode(encoded)
+	s.refuse(cmp.Or(refusal, check(request)))
+	result := s.answer(request)
+	if result.Refusal == 0 {
+		s.commit(space, before)
+	}
+	return result
+}
+
+// answer works out the result of a request and what it changes, without writing.
+func (s *state) answer(request Request) (result Result) {
+	if s.refuse(refuseIf(s.counters.Restoring, ErrRestoring)); s.refusal == 0 {
+		result = s.perform(request)
+	}
+	if refusal := s.outcome(); refusal != 0 {
+		return Result{Refusal: refusal, Revision: s.counters.Revision}
+	}
+	return result
+}
+
+func (s *state) perform(request Request) (result Result) {
+	switch r := request.(type) {
+	case Put:
+		result = s.put(r)
+	case DeleteRange:
+		result = s.deleteRange(r)
+	case Range:
+		result = s.readRange(r)
+	case Txn:
+		result = s.txn(r)
+	case Compact:
+		s.compact(r.Revision)
+	case Grant:
+		result.Leases = []Lease{s.grant(r)}
+	case Revoke:
+		result.Leases = []Lease{s.endLease(s.needLease(r.ID))}
+	case Renewed:
+		result.Leases = []Lease{s.renew(r.Lease)}
+	case Expire:
+		result.Leases = s.expire(r.Leases)
+	case Tick:
+		s.tick(r.Clock)
+	case GetLease:
+		result = s.getLease(r)
+	case ListLeases:
+		result.Leases = s.listLeases()
+	default:
+		s.refuse(ErrMalformed)
+	}
+	result.Revision = s.revision()
+	return result
+}

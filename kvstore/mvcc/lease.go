@@ -1,0 +1,141 @@
+package mvcc
+
+// lease returns a lease with the request's own changes.
+func (s *state) lease(id int64) (Lease, bool) {
+	if l, changed := s.leases.Get(id); changed && l != nil {
+		return *l, true
+	} else if changed {
+		return Lease{}, false
+	}
+	if stored, found := s.get(leaseKey(id)); found {
+		return s.parseLease(stored), true
+	}
+	return Lease{}, false
+}
+
+func (s *state) parseLease(stored []byte) (l Lease) {
+	c := codec{data: stored, reading: true}
+	c.lease(&l)
+	s.expect(c.done())
+	return l
+}
+
+func (s *state) needLease(id int64) Lease {
+	l, found := s.lease(id)
+	s.refuse(refuseIf(!found, ErrLeaseNotFound))
+	return l
+}
+
+func (s *state) tick(clock int64) { s.counters.Clock = max(s.counters.Clock, clock) }
+
+func (s *state) grant(g Grant) Lease {
+	s.tick(g.Clock)
+	s.counters.Grants++
+	s.counters.Leases++
+	l := Lease{ID: g.ID, Serial: s.counters.Grants, TTL: max(g.TTL, MinTTL), GrantedAt: s.counters.Clock}
+	if g.ID == 0 {
+		l.ID = s.freeLeaseID(l.Serial)
+	}
+	_, taken := s.lease(l.ID)
+	s.refuse(refuseIf(taken, ErrLeaseExists))
+	s.refuse(refuseIf(s.counters.Leases > MaxLeases, ErrTooManyLeases))
+	s.leases.Set(l.ID, &l)
+	return l
+}
+
+// freeLeaseID returns an ID that no earlier serial was given, far from the small ones that clients
+// choose. It has the sixteen hexadecimal digits that tools print.
+func (s *state) freeLeaseID(serial int64) int64 {
+	const odd, top = 0x9e3779b97f4a7c15, 1 << 62 // an odd factor permutes the numbers below top
+	for n := uint64(serial); ; n += 1 << 44 {
+		id := int64(top | n*odd%top)
+		if _, taken := s.lease(id); !taken {
+			return id
+		}
+	}
+}
+
+func (s *state) renew(ref LeaseRef) Lease {
+	l := s.needLease(ref.ID)
+	s.refuse(refuseIf(l.Ref() != ref, ErrLeaseNotFound))
+	l.Renewed = true
+	s.leases.Set(l.ID, &l)
+	return l
+}
+
+// moveBetweenLeases keeps the sums of the leases of a key that changes.
+func (s *state) moveBetweenLeases(old, new Entry) {
+	s.addToLease(old.Lease, -1, -old.bytes())
+	s.addToLease(new.Lease, 1, new.bytes())
+}
+
+func (s *state) addToLease(id, keys, bytes int64) {
+	if id == 0 {
+		return
+	}
+	l, found := s.lease(id)
+	s.expect(found)
+	l.Keys, l.Bytes = l.Keys+keys, l.Bytes+bytes
+	s.refuse(refuseIf(l.Keys > MaxLeaseKeys || l.Bytes > MaxLeaseBytes, ErrLeaseFull))
+	s.leases.Set(id, &l)
+}
+
+// endLease deletes a lease and its keys, in their order.
+func (s *state) endLease(l Lease) Lease {
+	for _, key := range s.keysOfLease(l.ID) {
+		old := s.load(key, currentPrefix+key).clone()
+		s.expect(old.Lease == l.ID)
+		s.record(old, Entry{Key: key})
+	}
+	s.counters.Leases--
+	s.leases.Set(l.ID, nil)
+	return l
+}
+
+func (s *state) expire(refs []LeaseRef) (ended []Lease) {
+	for _, ref := range refs {
+		l, found := s.lease(ref.ID)
+		if !found || l.Ref() != ref {
+			continue
+		}
+		if int64(len(s.changes))+l.Keys > MaxLeaseKeys || s.changeBytes+l.Bytes > MaxLeaseBytes {
+			break
+		}
+		ended = append(ended, s.endLease(l))
+	}
+	return ended
+}
+
+func (s *state) keysOfLease(id int64) (keys []string) {
+	prefix := attachedTo(id)
+	s.ascend(prefix, prefixEnd(prefix), func(key string, _ []byte) bool {
+		keys = append(keys, key[len(prefix):])
+		return true
+	})
+	return keys
+}
+
+func (s *state) getLease(q GetLease) Result {
+	result := Result{Leases: []Lease{s.needLease(q.ID)}}
+	if !q.Keys {
+		return result
+	}
+	for _, key := range s.keysOfLease(q.ID) {
+		if e := (Entry{Key: key}); s.reserve(e.size()) {
+			result.Entries = append(result.Entries, e)
+		}
+	}
+	return result
+}
+
+func (s *state) eachLease(visit func(Lease) bool) {
+	s.ascend(leasePrefix, prefixEnd(leasePrefix), func(_ string, stored []byte) bool { return visit(s.parseLease(stored)) })
+}
+
+func (s *state) listLeases() (all []Lease) {
+	s.eachLease(func(l Lease) bool {
+		all = append(all, l)
+		return s.reserve(entryOverhead)
+	})
+	return all
+}

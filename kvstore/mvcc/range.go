@@ -1,0 +1,132 @@
+package mvcc
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+)
+
+func (s *state) readRange(q Range) Result {
+	p := page{state: s, query: q}
+	switch {
+	case q.Revision > s.counters.Revision:
+		s.refuse(ErrFutureRevision)
+	case q.Revision > 0 && q.Revision < s.counters.Compacted:
+		s.refuse(ErrCompacted)
+	case q.Revision > 0 && q.Revision < s.revision():
+		p.readPast()
+	default:
+		p.readPresent()
+	}
+	p.trim()
+	if q.KeysOnly {
+		for i := range p.entries {
+			p.entries[i].Value = nil
+		}
+	}
+	return Result{Revision: s.revision(), Entries: p.entries, Count: p.count, More: p.more}
+}
+
+// page collects the answer to a Range. With a limit it holds at most twice as many entries.
+type page struct {
+	state   *state
+	query   Range
+	entries []Entry
+	count   int64
+	more    bool
+}
+
+func (p *page) readPresent() {
+	if !p.query.CountOnly {
+		p.state.scan(p.query.Span, func(e Entry) bool {
+			if p.count++; p.admits(e) {
+				p.collect(e)
+			}
+			return !p.complete()
+		})
+	}
+	if p.complete() {
+		p.count = p.state.count(p.query.Span)
+	}
+}
+
+func (p *page) readPast() {
+	p.state.scanPast(p.query.Span, p.query.Revision, func(c candidate) {
+		if p.count++; p.complete() || !p.admits(c.entry) {
+			return
+		}
+		if p.needsValues() {
+			c.entry = p.state.load(c.entry.Key, c.place)
+		}
+		p.collect(c.entry)
+	})
+}
+
+func (p *page) inKeyOrder() bool { return p.query.SortBy == FieldKey && !p.query.Descending }
+
+func (p *page) needsValues() bool { return !p.query.KeysOnly || p.query.SortBy == FieldValue }
+
+// complete reports whether later keys can change only the count.
+func (p *page) complete() bool { return p.query.CountOnly || p.more && p.inKeyOrder() }
+
+func (p *page) admits(e Entry) bool {
+	within := func(n, low, high int64) bool { return n >= low && (high == 0 || n <= high) }
+	q := &p.query
+	return within(e.ModRevision, q.MinModRevision, q.MaxModRevision) &&
+		within(e.CreateRevision, q.MinCreateRevision, q.MaxCreateRevision)
+}
+
+func (p *page) collect(e Entry) {
+	limit := p.query.Limit
+	if limit > 0 && int64(len(p.entries)) == limit && p.inKeyOrder() {
+		p.more = true
+		return
+	}
+	if !p.needsValues() {
+		e.Value = nil
+	}
+	if p.state.reserve(e.size()) {
+		p.entries = append(p.entries, e.clone())
+	}
+	if limit > 0 && int64(len(p.entries))/2 >= limit {
+		p.trim()
+	}
+}
+
+// trim sorts the entries, and drops those beyond the limit.
+func (p *page) trim() {
+	if !p.inKeyOrder() {
+		slices.SortFunc(p.entries, p.order)
+	}
+	if limit := p.query.Limit; limit > 0 && int64(len(p.entries)) > limit {
+		for _, e := range p.entries[limit:] {
+			p.state.reserve(-e.size())
+		}
+		p.entries, p.more = slices.Delete(p.entries, int(limit), len(p.entries)), true
+	}
+}
+
+func (p *page) order(a, b Entry) int {
+	order := compareField(p.query.SortBy, a, b)
+	if p.query.Descending {
+		order = -order
+	}
+	return cmp.Or(order, cmp.Compare(a.Key, b.Key))
+}
+
+func compareField(f Field, a, b Entry) int {
+	switch f {
+	case FieldKey:
+		return cmp.Compare(a.Key, b.Key)
+	case FieldVersion:
+		return cmp.Compare(a.Version, b.Version)
+	case FieldCreateRevision:
+		return cmp.Compare(a.CreateRevision, b.CreateRevision)
+	case FieldModRevision:
+		return cmp.Compare(a.ModRevision, b.ModRevision)
+	case FieldLease:
+		return cmp.Compare(a.Lease, b.Lease)
+	default:
+		return bytes.Compare(a.Value, b.Value)
+	}
+}

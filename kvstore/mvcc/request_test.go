@@ -1,0 +1,99 @@
+package mvcc_test
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	. "github.com/openvstorage/arakoon-go/kvstore/mvcc"
+)
+
+func then(operations ...Request) Txn { return Txn{Then: operations} }
+
+func times(n int, r Request) []Request { return slices.Repeat([]Request{r}, n) }
+
+func TestCheck(t *testing.T) {
+	put, get, del := Put{Key: "b"}, Range{Span: Span{Key: "b"}}, DeleteRange{Span: Span{Key: "a", End: "c"}}
+	for name, c := range map[string]struct {
+		request Request
+		want    Error
+	}{
+		"no request":                    {nil, ErrMalformed},
+		"empty key":                     {Put{}, ErrEmptyKey},
+		"empty key in a comparison":     {Txn{If: []Compare{{Field: FieldVersion}}}, ErrEmptyKey},
+		"empty key in a branch":         {Txn{Else: []Request{DeleteRange{}}}, ErrEmptyKey},
+		"long key":                      {Put{Key: strings.Repeat("k", MaxKeyBytes+1)}, ErrRequestTooLarge},
+		"long value":                    {Put{Key: "k", Value: make([]byte, MaxValueBytes+1)}, ErrRequestTooLarge},
+		"value to ignore":               {Put{Key: "k", Value: []byte("v"), IgnoreValue: true}, ErrValueProvided},
+		"lease to ignore":               {Put{Key: "k", Lease: 1, IgnoreLease: true}, ErrLeaseProvided},
+		"sort by lease":                 {Range{Span: everything, SortBy: FieldLease}, ErrInvalidSort},
+		"long lease":                    {Grant{TTL: MaxTTL + 1}, ErrTTLTooLarge},
+		"a grant in a transaction":      {then(Grant{}), ErrMalformed},
+		"as many operations as allowed": {then(times(MaxOperations, get)...), 0},
+		"one more":                      {then(times(MaxOperations+1, get)...), ErrTooManyOperations},
+		"nested lists share the room":   {then(then(times(MaxOperations, get)...)), ErrTooManyOperations},
+		"many short lists":              {then(times(40, then(times(40, get)...))...), ErrTooManyOperations},
+		"two puts":                      {then(put, put), ErrDuplicateKey},
+		"a put, then its delete":        {then(put, del), ErrDuplicateKey},
+		"a delete, then a nested put":   {then(del, Txn{Else: []Request{put}}), ErrDuplicateKey},
+		"in two nested ones":            {then(then(put), then(del)), ErrDuplicateKey},
+		"a put in an open range":        {Txn{Else: []Request{DeleteRange{Span: everything}, put}}, ErrDuplicateKey},
+		"two deletes":                   {then(del, del), 0},
+		"a put behind a range":          {then(del, Put{Key: "c"}), 0},
+		"on two branches":               {then(Txn{Then: []Request{put}, Else: []Request{put}}), 0},
+	} {
+		require.Equal(t, Result{Refusal: c.want}.Err(), Check(c.request), name)
+		if _, err := Decode(Encode(c.request)); err == nil && c.want != 0 {
+			(&memory{}).refuses(t, c.request, c.want)
+		}
+	}
+}
+
+func TestDecode_BoundsWhatItAllocates(t *testing.T) {
+	txn := Encode(then(ListLeases{}))[:3] // kind, no comparisons, one operation
+	for _, hostile := range [][]byte{bytes.Repeat(txn, 1<<20), {txn[0], 0xfe, 0xff, 0xff, 0xff, 0x7f}, {txn[0], 1}} {
+		_, err := Decode(hostile)
+		require.Equal(t, ErrMalformed, err)
+	}
+}
+
+func TestQuery_RefusesUpdates(t *testing.T) {
+	require.Equal(t, ErrMalformed, Query(&memory{}, Txn{Else: []Request{then(Put{Key: "k"})}}, plenty).Refusal)
+}
+
+func TestFootprint_HasBothBranchesAndTheKeysOfALease(t *testing.T) {
+	m := &memory{}
+	m.must(t, Grant{ID: 7})
+	m.must(t, Put{Key: "leased", Lease: 7})
+	txn := Txn{If: []Compare{{Span: Span{Key: "a"}}}, Then: []Request{Put{Key: "b", Previous: true}},
+		Else: []Request{then(DeleteRange{Span: everything}, Range{Span: Span{Key: "c"}})}}
+	require.Equal(t, Footprint{Reads: []Span{{Key: "a"}, {Key: "b"}, {Key: "c"}}, Writes: []Span{{Key: "b"}, everything}}, FootprintOf(m, txn))
+	require.Equal(t, Footprint{Writes: []Span{{Key: "leased"}}}, FootprintOf(m, Revoke{ID: 7}))
+	require.Equal(t, Footprint{Reads: []Span{{Key: "leased"}}}, FootprintOf(m, GetLease{ID: 7, Keys: true}))
+	require.Equal(t, Footprint{Admin: true}, FootprintOf(m, Compact{}))
+	require.Equal(t, Footprint{Master: true}, FootprintOf(m, Expire{}))
+	require.True(t, Grows(txn))
+	require.False(t, Grows(txn.Else[0]))
+}
+
+// Logs hold these requests and stores these entries: other bytes need another version of the cluster.
+func TestFormats_StayAsTheyAre(t *testing.T) {
+	m, sum, ref := &memory{}, sha256.New(), LeaseRef{ID: 7, Serial: 1}
+	get := Range{Span: everything, Revision: 2, Limit: 3, SortBy: FieldValue, Descending: true, MinModRevision: 1, MaxModRevision: 4, MaxCreateRevision: 5}
+	for _, r := range []Request{
+		Grant{ID: 7, TTL: 10, Clock: 3}, Grant{}, Put{Key: "a\x00", Value: []byte("1"), Lease: 7}, Renewed{Lease: ref}, Tick{Clock: 9},
+		Put{Key: "a\x00", IgnoreLease: true, Previous: true}, Compact{Revision: 2}, GetLease{ID: 7, Keys: true}, ListLeases{},
+		Txn{If: []Compare{{Span: everything, Field: FieldVersion, Relation: Greater, Number: 1}}, Then: []Request{Put{Key: "b"}, get}},
+		DeleteRange{Span: Span{Key: "b"}, Previous: true}, Expire{Leases: []LeaseRef{{ID: 7}}}, Revoke{ID: 7},
+	} {
+		result := m.must(t, r)
+		keys, values := m.entries.KeyValues()
+		fmt.Fprintf(sum, "%x %x %x %x\n", Encode(r), EncodeResult(result), keys, values)
+	}
+	require.Equal(t, "ff68e510d91ef7bb", fmt.Sprintf("%x", sum.Sum(nil)[:8]))
+}

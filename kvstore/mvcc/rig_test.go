@@ -1,0 +1,122 @@
+package mvcc_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/tidwall/btree"
+
+	. "github.com/openvstorage/arakoon-go/kvstore/mvcc"
+)
+
+// memory is a Space that is as unkind as the interface allows: what it gave out is overwritten by the next read.
+type memory struct {
+	entries       btree.Map[string, []byte]
+	given         []byte
+	reads, writes int
+	failsAt       int // the read from which on it finds nothing; 0: never
+	visiting      bool
+}
+
+func (m *memory) give(value []byte) []byte {
+	clear(m.given)
+	m.given = append(m.given[:0], value...)
+	return m.given
+}
+
+func (m *memory) read() bool {
+	if m.reads++; m.visiting {
+		panic("a read within Ascend")
+	}
+	return m.Err() == nil
+}
+
+func (m *memory) Get(key string) ([]byte, bool) {
+	value, found := m.entries.Get(key)
+	return m.give(value), m.read() && found
+}
+
+func (m *memory) Ascend(from, to string, visit func(string, []byte) bool) {
+	m.read()
+	m.entries.Ascend(from, func(key string, value []byte) bool {
+		if key >= to || !m.read() {
+			return false
+		}
+		m.visiting = true
+		defer func() { m.visiting = false }()
+		return visit(key, m.give(value))
+	})
+	m.give(nil)
+}
+
+func (m *memory) Count(from, to string) (n int) {
+	m.read()
+	m.entries.Ascend(from, func(key string, _ []byte) bool {
+		if key < to {
+			n++
+		}
+		return key < to
+	})
+	return n
+}
+
+func (m *memory) Err() error {
+	if m.failsAt != 0 && m.reads >= m.failsAt {
+		return fmt.Errorf("read %d has failed", m.failsAt)
+	}
+	return nil
+}
+
+func (m *memory) Set(key string, value []byte) { m.writes++; m.entries.Set(key, value) }
+func (m *memory) Delete(key string)            { m.writes++; m.entries.Delete(key) }
+
+func (m *memory) DeletePrefix(prefix string) {
+	for _, key := range m.entries.Keys() {
+		if strings.HasPrefix(key, prefix) {
+			m.Delete(key)
+		}
+	}
+}
+
+func (m *memory) copy() *memory { return &memory{entries: *m.entries.Copy()} }
+
+func (m *memory) do(r Request) Result { return Execute(m, Encode(r)) }
+
+func (m *memory) must(t testing.TB, r Request) Result {
+	t.Helper()
+	result := m.do(r)
+	require.NoError(t, result.Err())
+	return result
+}
+
+// refuses wants a refusal that writes nothing.
+func (m *memory) refuses(t *testing.T, r Request, want Error) {
+	t.Helper()
+	writes := m.writes
+	require.Equal(t, want, m.do(r).Err())
+	require.Equal(t, writes, m.writes, "a refused update has written")
+}
+
+func (m *memory) counters(t *testing.T) Counters {
+	n, err := ReadCounters(m)
+	require.NoError(t, err)
+	return n
+}
+
+// fill puts so many keys that begin with a prefix.
+func (m *memory) fill(t *testing.T, prefix string, keys int, p Put) {
+	var txn Txn
+	for i := range keys {
+		p.Key = fmt.Sprintf("%s%06d", prefix, i)
+		if txn.Then = append(txn.Then, p); len(txn.Then) == 32 || i == keys-1 {
+			m.must(t, txn)
+			txn.Then = nil
+		}
+	}
+}
+
+var everything = Span{Key: "\x00", End: NoEnd}
+
+const plenty = 1 << 30

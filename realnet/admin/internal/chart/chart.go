@@ -1,0 +1,144 @@
+package chart
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
+)
+
+// Chart is one curve with its labels. Its paths are SVG in a box of 100 by 100, whose right edge is now and
+// whose lower edge is 0.
+type Chart struct {
+	Title       string
+	Latest      string // the newest value, with its unit; "": there is none
+	Top, Middle string // values on the vertical axis, with their unit
+	Span        string // length of the horizontal axis, with its unit
+	Line, Area  string
+}
+
+// point is the value of one interval.
+type point struct {
+	age   time.Duration // of the interval's end
+	value float64       // NaN: there is none
+}
+
+// quantity is what a curve shows of an interval, and how its values are written.
+type quantity struct {
+	value  func(before, now metrics.Total, elapsed time.Duration) float64
+	format func(float64) string
+	minTop float64 // the vertical axis reaches at least so far
+}
+
+var (
+	rate         = quantity{perSecond, formatRate, 2}
+	meanDuration = quantity{meanSeconds, formatSeconds, 2e-6}
+)
+
+// Charts returns the rate and the mean duration of updates, then of reads, then of syncs.
+func (h *History) Charts() []Chart {
+	samples := h.spaced()
+	updates := func(s *Sample) metrics.Total { return s.Updates }
+	reads := func(s *Sample) metrics.Total { return s.Reads }
+	syncs := func(s *Sample) metrics.Total { return s.Syncs }
+	return []Chart{
+		rate.chart("Updates", samples, updates), meanDuration.chart("Update latency", samples, updates),
+		rate.chart("Reads", samples, reads), meanDuration.chart("Read latency", samples, reads),
+		rate.chart("Log syncs", samples, syncs), meanDuration.chart("Sync latency", samples, syncs),
+	}
+}
+
+func (q quantity) chart(title string, samples []Sample, total func(*Sample) metrics.Total) Chart {
+	c, top, span := Chart{Title: title}, q.minTop, time.Minute
+	points := q.points(samples, total)
+	for _, p := range points {
+		span, c.Latest = max(span, p.age), ""
+		if !math.IsNaN(p.value) {
+			top, c.Latest = max(top, p.value), q.format(p.value)
+		}
+	}
+	top = roundUp(top)
+	c.Top, c.Middle, c.Span = q.format(top), q.format(top/2), formatNumber(span.Minutes())+" min"
+	c.draw(points, top, span)
+	return c
+}
+
+func (q quantity) points(samples []Sample, total func(*Sample) metrics.Total) (points []point) {
+	for i := 1; i < len(samples); i++ {
+		before, now := &samples[i-1], &samples[i]
+		points = append(points, point{samples[len(samples)-1].Time.Sub(now.Time), q.value(total(before), total(now), now.Time.Sub(before.Time))})
+	}
+	return points
+}
+
+// draw makes the paths. An interval without a value leaves a gap; a lone value becomes a dot.
+func (c *Chart) draw(points []point, top float64, span time.Duration) {
+	var line, area strings.Builder
+	absent := func(i int) bool { return i < 0 || i == len(points) || math.IsNaN(points[i].value) }
+	for i, p := range points {
+		if absent(i) {
+			continue
+		}
+		x, y := 100-100*p.age.Seconds()/span.Seconds(), 100-100*p.value/top
+		if absent(i - 1) {
+			fmt.Fprintf(&line, "M%.1f %.1f", x, y)
+			fmt.Fprintf(&area, "M%.1f 100", x)
+		}
+		fmt.Fprintf(&line, "L%.1f %.1f", x, y)
+		fmt.Fprintf(&area, "L%.1f %.1f", x, y)
+		if absent(i + 1) {
+			area.WriteString("V100Z")
+		}
+	}
+	c.Line, c.Area = line.String(), area.String()
+}
+
+func perSecond(before, now metrics.Total, elapsed time.Duration) float64 {
+	return float64(now.Timed+now.Untimed-before.Timed-before.Untimed) / max(elapsed, time.Millisecond).Seconds()
+}
+
+func meanSeconds(before, now metrics.Total, _ time.Duration) float64 {
+	if now.Timed == before.Timed {
+		return math.NaN()
+	}
+	return (now.Sum - before.Sum).Seconds() / float64(now.Timed-before.Timed)
+}
+
+// roundUp returns a round number that isn't below v, and whose half is round too. v must be positive.
+func roundUp(v float64) float64 {
+	power := math.Pow(10, math.Floor(math.Log10(v)))
+	for _, factor := range []float64{1, 2, 4, 6, 8} {
+		if factor*power >= v {
+			return factor * power
+		}
+	}
+	return 10 * power
+}
+
+func formatRate(perSecond float64) string {
+	if perSecond >= 10_000 {
+		return formatNumber(perSecond/1000) + "k/s"
+	}
+	return formatNumber(perSecond) + "/s"
+}
+
+func formatSeconds(s float64) string {
+	switch {
+	case s >= 1:
+		return formatNumber(s) + " s"
+	case s >= 1e-3:
+		return formatNumber(s*1e3) + " ms"
+	}
+	return formatNumber(s*1e6) + " µs"
+}
+
+// formatNumber writes one decimal below 10, and none from there on.
+func formatNumber(v float64) string {
+	if v >= 10 {
+		v = math.Round(v)
+	}
+	return strconv.FormatFloat(math.Round(10*v)/10, 'f', -1, 64)
+}

@@ -1,0 +1,42 @@
+package chart
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// historyOf has a sample, and one more after each number of updates. Each takes 3 ms.
+func historyOf(updates ...int) *History {
+	var s Sample
+	h := &History{}
+	h.put(s)
+	for _, n := range updates {
+		s.Time = s.Time.Add(samplePeriod)
+		s.Updates.Timed += uint64(n)
+		s.Updates.Sum += time.Duration(n) * 3 * time.Millisecond
+		h.put(s)
+	}
+	return h
+}
+
+func TestCharts(t *testing.T) {
+	charts := historyOf(300, 0, 450).Charts()
+	require.Equal(t, Chart{Title: "Updates", Latest: "150/s", Top: "200/s", Middle: "100/s", Span: "1 min",
+		Line: "M90.0 50.0L90.0 50.0L95.0 100.0L100.0 25.0", Area: "M90.0 100L90.0 50.0L95.0 100.0L100.0 25.0V100Z"}, charts[0])
+	require.Equal(t, []string{"3 ms", "4 ms", "M90.0 25.0L90.0 25.0M100.0 25.0L100.0 25.0"}, []string{charts[1].Latest, charts[1].Top, charts[1].Line},
+		"an interval without updates has no latency")
+	require.Empty(t, new(History).Charts()[0].Line)
+}
+
+// Limit: samples for the curves of the status page
+func TestHistory_ForgetsWhatIsOlderThanHalfAnHour(t *testing.T) {
+	updates := make([]int, maxSamples)
+	updates[0], updates[1] = 1_000_000, 1500
+	c := historyOf(updates...).Charts()[0]
+	require.Equal(t, "30 min", c.Span)
+	require.Equal(t, "100/s", c.Top)
+	require.Equal(t, maxPoints, strings.Count(c.Line, "L"))
+}

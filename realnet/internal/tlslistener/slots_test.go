@@ -1,0 +1,87 @@
+package tlslistener
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+)
+
+// smallPort is a mutual port of node n0 with four slots and one turn, and a dialer that it lets in.
+func smallPort(t *testing.T) (*Port, net.Listener, certs.Dialer) {
+	ca, err := authority.Create(t.TempDir(), time.Now().Add(time.Hour))
+	require.NoError(t, err)
+	require.NoError(t, ca.Issue(authority.Subject{Name: "n0", Node: true}))
+	files, err := certs.Open(certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath("n0"), Key: ca.KeyPath("n0")}, "n0")
+	require.NoError(t, err)
+	p := New(Config{Node: "n0", Files: files, Mutual: true, Turns: make(Turns, 1),
+		Limits: guard.Limits{Handshakes: 4, HandshakeMS: 60_000}, Log: slog.New(slog.DiscardHandler)})
+	l := p.Listen(nettest.Listen(t, "127.0.0.1:0"))
+	t.Cleanup(func() {
+		require.NoError(t, l.Close())
+		goleak.VerifyNone(t)
+	})
+	return p, l, certs.Dialer{TLS: files.ClientConfig(certs.Protocol{}, false)}
+}
+
+// connect returns both ends of a connection that is let in.
+func connect(t *testing.T, l net.Listener, d certs.Dialer) (near net.Conn, far *Conn) {
+	ctx, cancel := context.WithTimeout(t.Context(), nettest.Patience)
+	defer cancel()
+	near, err := d.Dial(ctx, "n0", l.Addr().String())
+	require.NoError(t, err)
+	accepted, err := l.Accept()
+	require.NoError(t, err)
+	t.Cleanup(func() { _, _ = near.Close(), accepted.Close() })
+	require.NoError(t, near.SetDeadline(time.Now().Add(nettest.Patience)))
+	return near, accepted.(*Conn)
+}
+
+// Limit: TLS handshakes under way
+func TestPort_StrangersTakeNeitherTheTurnNorAConnectionThatIsIn(t *testing.T) {
+	_, l, d := smallPort(t)
+	near, far := connect(t, l, d)
+	require.Equal(t, certs.Identity{Name: "n0", Verified: true, Node: true}, far.Identity)
+	var strangers []net.Conn
+	for range 3 * 4 {
+		conn, err := net.Dial("tcp", l.Addr().String())
+		require.NoError(t, err)
+		defer func() { _ = conn.Close() }()
+		_, _ = conn.Write([]byte("\x16\x03\x01\x01\x00half a hello")) // it may have made way already
+		strangers = append(strangers, conn)
+	}
+	closed := make(chan struct{}, len(strangers))
+	for _, conn := range strangers {
+		go func() { _, _ = io.Copy(io.Discard, conn); closed <- struct{}{} }()
+	}
+	nettest.Eventually(t, "all strangers but four are gone", func() bool { return len(closed) >= len(strangers)-4 })
+	connect(t, l, d)
+
+	far.WriteLast([]byte("still here"))
+	require.NoError(t, far.Close())
+	last, err := io.ReadAll(near)
+	require.NoError(t, err)
+	require.Equal(t, "still here", string(last), "the last words are encrypted like all others")
+}
+
+// Limit: TLS handshakes that compute at a time
+func TestPort_AHandshakeWaitsForItsTurn(t *testing.T) {
+	p, l, d := smallPort(t)
+	p.cfg.Turns <- struct{}{}
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	_, err := d.Dial(ctx, "n0", l.Addr().String())
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	<-p.cfg.Turns
+	connect(t, l, d)
+}

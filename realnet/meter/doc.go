@@ -1,6 +1,0 @@
-// Package meter measures the durations of requests and jobs for the admin port.
-//
-//	job --> Stopwatch --> Histogram <-- request
-//
-// Reading order: histogram, stopwatch.
-package meter

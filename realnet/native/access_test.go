@@ -1,0 +1,53 @@
+package native
+
+import (
+	"io"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+)
+
+// catchingUp is a node that learns of the first user while it makes a backup.
+type catchingUp struct {
+	Backend
+	replays atomic.Bool
+	policy  atomic.Pointer[auth.Policy]
+	users   *auth.Policy
+}
+
+func (c *catchingUp) PolicyPending() bool { return c.replays.Load() }
+
+func (c *catchingUp) Policy() *auth.Policy { return c.policy.Load() }
+
+func (c *catchingUp) Backup(<-chan struct{}) (int64, io.ReadCloser, error) {
+	c.policy.Store(c.users)
+	return 6, io.NopCloser(strings.NewReader("secret")), nil
+}
+
+func TestOrders_AreNotJudgedByAPolicyFromBeforeTheUsers(t *testing.T) {
+	node := &catchingUp{Backend: StartNode(t)}
+	var err error
+	node.users, err = node.users.Apply("root", command.AddUser{Name: "root"})
+	require.NoError(t, err)
+	addr := (&fakeBackend{Backend: node, t: t}).serve(nil)
+	order := func(op wire.Op) *command.Error {
+		c := nettest.Connect(t, addr)
+		c.Send(wire.AppendCommand(nil, op))
+		return c.Receive(op).Err
+	}
+	node.replays.Store(true)
+	require.Equal(t, &command.Error{Code: command.CodeMaxConnections, Message: MsgReplaying}, order(wire.OpFlushStore))
+	c := nettest.Connect(t, addr)
+	c.Send(nettest.Dirty(command.Get{Key: "k"}))
+	require.Equal(t, &command.Error{Code: command.CodeInconsistentRead, Message: MsgReplaying}, c.Receive(wire.OpGet).Err)
+	node.replays.Store(false)
+	require.Nil(t, order(wire.OpFlushStore))
+	require.Equal(t, &command.Error{Code: command.CodeDenied, Message: "anonymous is no user, and lacks the role read on all keys"}, order(wire.OpGetDB))
+}

@@ -1,0 +1,103 @@
+package native
+
+import (
+	"bytes"
+	"io"
+	"maps"
+	"net"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+)
+
+// A client that takes its time holds no view: it is given back before the first
+// byte of an answer is written.
+func TestService_GivesViewsBackBeforeItWrites(t *testing.T) {
+	near, far := net.Pipe()
+	v := &Service{}
+	v.cfg.Limits.SetDefaults()
+	s := newSession(v, near)
+	var released atomic.Bool
+	var entries []command.Entry
+	for range 20 {
+		entries = append(entries, command.Entry{Key: "k", Value: make([]byte, 10_000)})
+	}
+	done := make(chan bool, 1)
+	go func() {
+		ok := s.appendAnswer(wire.OpRangeEntries, command.Answer{Entries: entries}, func() { released.Store(true) }) && s.flushReplies()
+		_ = near.Close() // the reader below sees the end
+		done <- ok
+	}()
+	first := make([]byte, 1)
+	_, err := far.Read(first)
+	require.NoError(t, err)
+	require.True(t, released.Load(), "something was written before")
+	_, err = io.Copy(io.Discard, far)
+	require.NoError(t, err)
+	require.True(t, <-done)
+}
+
+// The view that the loop answers with, after the connection has ended, is given
+// back: by whoever comes last.
+func TestService_GivesBackAViewThatNobodyWaitsFor(t *testing.T) {
+	store := kvstore.New(kvstore.Options{})
+	for _, first := range []string{"the answer", "the end"} {
+		s := newSession(&Service{}, nil)
+		c := &Call{session: s}
+		view := store.View().(*kvstore.View)
+		answer := func() { DeliverAnswers([]replica.Answer{{Tag: c, View: view}}) }
+		if first == "the answer" {
+			answer()
+			s.abandon(c)
+		} else {
+			s.abandon(c)
+			answer()
+		}
+		require.False(t, view.Retain(), "%s came first", first)
+	}
+}
+
+// A client may ask for many large values at once: each is written before the next is added.
+func TestService_GathersNoLargeValues(t *testing.T) {
+	near, far := net.Pipe()
+	v := &Service{}
+	v.cfg.Limits.SetDefaults()
+	s := newSession(v, near)
+	go func() { _, _ = io.Copy(io.Discard, far) }()
+	for range 50 {
+		require.True(t, s.appendAnswer(wire.OpGet, command.Answer{Value: make([]byte, 1<<20)}, func() {}))
+		require.Less(t, cap(s.replies), 2<<20)
+	}
+	require.NoError(t, near.Close())
+}
+
+// A thousand clients may each send thousands of small reads at once.
+func TestService_ManySmallReadsTakeLittleMemory(t *testing.T) {
+	d := newFakeBackend(t)
+	var v *Service
+	p := nettest.Connect(t, d.serve(func(s *Service) { v = s }))
+	const reads = 5000
+	p.Send(bytes.Repeat(nettest.Get("a"), reads))
+	for range reads {
+		p.Receive(wire.OpGet)
+	}
+	v.mu.Lock()
+	open := slices.Collect(maps.Keys(v.sessions))
+	v.mu.Unlock()
+	require.Len(t, open, 1)
+	require.NoError(t, p.Close())
+	nettest.Eventually(t, "the session ends", func() bool {
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		return len(v.sessions) == 0
+	})
+	require.LessOrEqual(t, cap(open[0].reads), 2*maxReadBatch)
+}

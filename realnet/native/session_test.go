@@ -1,0 +1,124 @@
+package native
+
+import (
+	"io"
+	"net"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+)
+
+// Limit: time for a connection to say who it is
+func TestService_EndsConnectionsThatSayNothing(t *testing.T) {
+	d := newFakeBackend(t)
+	addr := d.serve(func(v *Service) { v.cfg.Limits.HandshakeMS = 50 })
+	for what, begin := range map[string]string{"nothing": "", "half a hello": "\x00\x00\xff\xb1\x01"} { // any order
+		silent, err := net.Dial("tcp", addr.String())
+		require.NoError(t, err)
+		defer silent.Close()
+		require.NoError(t, silent.SetDeadline(time.Now().Add(nettest.Patience)))
+		_, err = silent.Write([]byte(begin))
+		require.NoError(t, err)
+		_, err = silent.Read(make([]byte, 1))
+		require.ErrorIs(t, err, io.EOF, "a connection that said %s goes on", what)
+	}
+	idle := nettest.Connect(t, addr) // says its hello, and nothing more for longer than that
+	time.Sleep(100 * time.Millisecond)
+	idle.Send(nettest.Get("nope"))
+	require.Equal(t, command.CodeNotFound, idle.Receive(wire.OpGet).Err.Code, "a client that has said who it is may be idle")
+}
+
+const tooMany = "fe00000010000000746f6f206d616e7920636c69656e7473"
+
+// Limit: clients' connections
+func TestService_IdleConnectionsMakeWay(t *testing.T) {
+	d := newFakeBackend(t)
+	addr := d.serve(func(v *Service) { v.cfg.Limits.Connections = 2 })
+	var all []*nettest.RawClient
+	for range 5 {
+		p := nettest.Connect(t, addr)
+		p.Send(nettest.Get("nope"))
+		require.Equal(t, command.CodeNotFound, p.Receive(wire.OpGet).Err.Code, "a newcomer is served")
+		all = append(all, p)
+	}
+	for _, p := range all[:3] {
+		require.Equal(t, tooMany, p.ReadToEnd(), "who loses the place is told why")
+	}
+	all[4].Send(nettest.Get("nope"))
+	all[4].Receive(wire.OpGet)
+}
+
+// Limit: connections of operators beyond the clients'
+func TestService_OperatorsGetInWhileAllSlotsAreBusy(t *testing.T) {
+	d := newFakeBackend(t)
+	d.hold = true
+	var v *Service
+	addr := d.serve(func(s *Service) { v = s; s.cfg.Limits.Connections = 2 })
+	busy := []*nettest.RawClient{nettest.Connect(t, addr), nettest.Connect(t, addr)}
+	for _, p := range busy {
+		p.Send(nettest.Set("k", "v"))
+	}
+	calls := d.waitHeld(2)
+
+	for _, request := range [][]byte{nettest.Set("k", "v"), nettest.Dirty(command.Get{Key: "k"})} {
+		client := nettest.Connect(t, addr)
+		client.Send(request)
+		require.Equal(t, tooMany, client.ReadToEnd())
+	}
+	operator := nettest.Connect(t, addr)
+	operator.Send(wire.AppendCommand(nil, wire.OpCurrentState))
+	require.Equal(t, "Stable_master", string(operator.Receive(wire.OpCurrentState).Bytes))
+	nettest.Eventually(t, "the operator is at rest", v.operatorsIdle) // else the next one may count as idle for longer
+	for range operatorSlots {
+		next := nettest.Connect(t, addr)
+		next.Send(wire.AppendCommand(nil, wire.OpCurrentState))
+		next.Receive(wire.OpCurrentState)
+	}
+	require.Equal(t, tooMany, operator.ReadToEnd(), "there are %d places for operators, and the idlest makes way", operatorSlots)
+	require.EqualValues(t, 3+operatorSlots, v.slots.Stats().Refused)
+
+	d.answer(calls, nil)
+	for _, p := range busy {
+		require.Nil(t, p.Receive(wire.OpSet).Err, "a request under way is answered")
+	}
+}
+
+// A client that closes its side of the connection, or is cut off, keeps no place.
+func TestService_SlotsAreReleased(t *testing.T) {
+	d := newFakeBackend(t)
+	var v *Service
+	addr := d.serve(func(s *Service) { v = s })
+	for range 20 {
+		p := nettest.Connect(t, addr)
+		p.Send(nettest.Get("nope"))
+		require.NoError(t, p.Close())
+	}
+	last := nettest.Connect(t, addr) // connections are taken in their order: all others have had a place when it is answered
+	last.Send(nettest.Get("nope"))
+	last.Receive(wire.OpGet)
+	require.NoError(t, last.Close())
+	nettest.Eventually(t, "all places are free again", func() bool {
+		stats := v.slots.Stats()
+		return stats.Open+stats.TopOriginOpen == 0
+	})
+}
+
+// operatorsIdle reports whether the node waits for the client of every operator's connection.
+func (v *Service) operatorsIdle() bool {
+	return !slices.ContainsFunc(v.openSessions(&counters{}), func(s *session) bool { return s.forOperators && s.slot.Busy() })
+}
+
+// The reader begins to wait for the client while the writer still writes the last answer.
+func TestService_ASlotIsIdleAfterItsLastAnswer(t *testing.T) {
+	s := newSession(&Service{}, nil)
+	s.queued, s.writing = 1, true
+	s.setReceiving(true)
+	s.written([]*Call{{}}, false)
+	require.False(t, s.slot.Busy())
+}

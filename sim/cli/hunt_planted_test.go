@@ -1,0 +1,77 @@
+//go:build planted
+
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// A range over a map in the simulator's own loop makes runs that look well, each
+// for itself. Only a second run of the same seed shows it.
+func TestHuntFindsAMapRange(t *testing.T) {
+	code, out, _ := call(t, "hunt", "--seeds", "20", "--from", "1", "--profile", "smoke", "--again", "1", "--plant", "map-range", "--out", "")
+	require.Equal(t, exitDeterminism, code, out)
+	require.Contains(t, out, "FAILED  deterministic  ")
+	require.Regexp(t, `^  arakoon-sim replay smoke:\d+ --plant map-range  the full trace$`, lastLine(out))
+}
+
+func TestHuntFindsPlantedBugsInItsWorkers(t *testing.T) {
+	dir := t.TempDir()
+	code, out, _ := call(t, "hunt", "smoke:1", "--seeds", "200", "--plant", "vote-before-sync", "--out", dir)
+	require.Equal(t, exitSafety, code, out)
+	require.Regexp(t, `^\nFAILED  durable-before-send  smoke:\d+ `, out)
+	found := regexp.MustCompile(`(?m)^  (\S+/page.html) .*\n  .*show (\S+/min.schedule) .* \d+ injected faults?, \d+ events$`).FindStringSubmatch(out)
+	require.NotNil(t, found, out)
+	code, again, _ := call(t, "replay", "--quiet", found[2])
+	require.Equal(t, exitSafety, code, again)
+	page, err := os.ReadFile(found[1])
+	require.NoError(t, err)
+	require.Contains(t, string(page), "durable-before-send")
+}
+
+// The table names a run for each bug. One that shows nothing any more is green, and --seek
+// writes another seed into the table.
+func TestMutantsTakeTheRunOfTheTable(t *testing.T) {
+	t.Setenv(actEnv, "main")
+	code, out, _ := call(t, "mutants", "vote-before-sync")
+	require.Zero(t, code, out)
+	require.Regexp(t, `^mutants planted=1 red=1 seconds=\d+$`, lastLine(out))
+
+	file := filepath.Join(t.TempDir(), "bugs.go")
+	b := bug{Name: "vote-before-sync", Run: "scenario lift", Checks: "durable-before-send"}
+	require.NoError(t, os.WriteFile(file, []byte(`bug("vote-before-sync", "scenario lift", `), 0o600))
+	var said strings.Builder
+	m := mutants{out: &said, table: file}
+	require.NoError(t, m.show(t.Context(), b))
+	require.Zero(t, m.red, said.String())
+	m.seek = 3
+	require.NoError(t, m.show(t.Context(), b))
+	require.Equal(t, 1, m.red, said.String())
+	text, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Equal(t, `bug("vote-before-sync", "seed 1", `, string(text))
+}
+
+// The last line has all that made the run: a file's own planted bugs go without saying.
+func TestPlantedBugsOfTheUserAreInAFilesReplayLine(t *testing.T) {
+	const own = "../../sim/internal/replay/testdata/planted-key-by-beginning.schedule"
+	code, out, _ := call(t, "replay", "--quiet", own)
+	require.Equal(t, exitSafety, code, out)
+	require.Contains(t, lastLine(out), "arakoon-sim replay "+own+"  ")
+
+	text, err := os.ReadFile(own)
+	require.NoError(t, err)
+	bare := filepath.Join(t.TempDir(), "bare.schedule")
+	require.NoError(t, os.WriteFile(bare, regexp.MustCompile(`(?m)^plant .*\n`).ReplaceAll(text, nil), 0o600))
+	code, out, _ = call(t, "replay", "--quiet", bare)
+	require.Zero(t, code, out)
+	code, out, _ = call(t, "replay", "--quiet", bare, "--plant", "key-by-beginning")
+	require.Equal(t, exitSafety, code, out)
+	require.Contains(t, lastLine(out), "arakoon-sim replay "+bare+" --plant key-by-beginning  ")
+}

@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/page"
+	"github.com/openvstorage/arakoon-go/sim/internal/replay"
+	"github.com/openvstorage/arakoon-go/sim/internal/timeline"
+)
+
+// renderPage makes the page of a run; name is what stands behind a verb to have the run again.
+func renderPage(t *timeline.Timeline, r *cluster.Result, name string) ([]byte, error) {
+	run, _, _ := strings.Cut(name, " ")
+	data := page.Data{Title: run, Commit: commit(), Replay: program + " replay " + name, Options: r.Options.Beside(config.Calm()),
+		Lease: int64(r.Options.Lease), Also: []page.Failure{}, Timeline: t, Decisions: []page.Decision{}}
+	if f := r.Failure; f != nil {
+		data.Failure = new(pageFailure(f))
+		data.Title += ": " + f.Check
+		data.Disputed = t.Disputed(f.Instances)
+	}
+	for _, f := range r.Also {
+		data.Also = append(data.Also, pageFailure(&f))
+	}
+	rec := replay.Recorded(r)
+	for i, words := range rec.Words() {
+		data.Decisions = append(data.Decisions, page.Decision{At: rec.Decisions[i].Asked, Text: words})
+	}
+	var history strings.Builder // stays empty if a search finds an order: then other reasons speak against the history
+	if r.Failure != nil && r.Failure.Check == "linearizable" {
+		var err error
+		if data.Failed, err = t.Picture(&history); err != nil {
+			return nil, err
+		}
+	}
+	return page.Render(&data, history.String())
+}
+
+func pageFailure(f *cluster.Failure) page.Failure {
+	return page.Failure{Check: f.Check, At: f.At, Text: f.Text, Means: means(f.Check)}
+}

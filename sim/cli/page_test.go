@@ -1,0 +1,42 @@
+//go:build planted
+
+package cli
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// On the page of a run in which two nodes would serve reads one sees both leases.
+func TestPageShowsTwoLeases(t *testing.T) {
+	defer func() { require.NoError(t, plantAll("")) }()
+	const file = "../../sim/internal/replay/testdata/planted-lease-from-ack.schedule"
+	data, page := pageOf(t, exitSafety, "show", file) // the file names the bug
+	require.Equal(t, "one-lease-holder", data.Failure.Check)
+	require.Contains(t, page, "would both serve consistent reads")
+	require.NotEmpty(t, data.Failure.Means)
+	var serve []string
+	for _, lane := range data.Timeline.Lanes {
+		for _, s := range lane.Leases {
+			if s.End < 0 {
+				require.Greater(t, s.Until, data.Failure.At)
+				serve = append(serve, lane.Name)
+			}
+		}
+	}
+	require.Len(t, serve, 2, "two bars reach the failure")
+	for _, name := range serve {
+		require.Contains(t, data.Failure.Text, name)
+	}
+}
+
+func TestShrinkPrintsATest(t *testing.T) {
+	defer func() { require.NoError(t, plantAll("")) }()
+	small := filepath.Join(t.TempDir(), "two.schedule")
+	code, out, errs := call(t, "shrink", "../../sim/internal/replay/testdata/planted-lease-from-ack.schedule", "--runs", "5", "--out", small, "--test", "Two")
+	require.Zero(t, code, errs)
+	require.Regexp(t, `^shrink seed=\d+ check=one-lease-holder decisions_before=\d+ decisions=\d+ events_before=\d+ events=\d+ runs=5 minimal=false$`, lastLine(out))
+	require.Contains(t, out, `func TestTwo(t *testing.T) { replaysClean(t, "two.schedule") }`)
+}

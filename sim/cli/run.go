@@ -1,0 +1,140 @@
+package cli
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+)
+
+func runCommand() *cobra.Command {
+	var src source
+	var file string
+	var trace bool
+	cmd := &cobra.Command{
+		Use:   "run " + which,
+		Short: "Run one seed",
+		Example: `  arakoon-sim run 42
+  arakoon-sim run ci:42                   as profile ci runs it: ten times as long
+  arakoon-sim run 42 --trace | less
+  arakoon-sim run 42 --options nodes=5,lose=0
+  arakoon-sim run 42 --record FILE        keep the decisions, for replay FILE`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := src.load(cmd, args); err != nil {
+				return err
+			}
+			w, err := src.world()
+			if err != nil {
+				return err
+			}
+			r := runOne(cmd, w, trace)
+			if file != "" {
+				rec := record(cmd, &r)
+				if err := os.WriteFile(file, []byte(rec.Text()), 0o644); err != nil {
+					return err
+				}
+			}
+			return report(cmd, &src, &r)
+		},
+	}
+	src.flags(cmd)
+	cmd.Flags().BoolVar(&trace, "trace", false, "print one line per event")
+	cmd.Flags().StringVar(&file, "record", "", "write the schedule of decisions to a file")
+	goOnFlag(cmd)
+	return cmd
+}
+
+func replayCommand() *cobra.Command {
+	var src source
+	var quiet bool
+	cmd := &cobra.Command{
+		Use:   "replay " + which,
+		Short: "Run a failure again, with its trace",
+		Example: `  arakoon-sim replay 42
+  arakoon-sim replay ci:42
+  arakoon-sim replay lost-promise.schedule`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := src.load(cmd, args); err != nil {
+				return err
+			}
+			w, err := src.world()
+			if err != nil {
+				return err
+			}
+			r := runOne(cmd, w, !quiet)
+			return report(cmd, &src, &r)
+		},
+	}
+	src.flags(cmd)
+	cmd.Flags().BoolVar(&quiet, "quiet", false, "no trace")
+	goOnFlag(cmd)
+	return cmd
+}
+
+func goOnFlag(cmd *cobra.Command) {
+	cmd.Flags().Bool("go-on", false, "go on when a check has fired, and print which others do")
+}
+
+func runOne(cmd *cobra.Command, w *cluster.World, trace bool) cluster.Result {
+	if on, _ := cmd.Flags().GetBool("go-on"); on {
+		w.GoOn()
+	}
+	if !trace {
+		return w.Run()
+	}
+	out := bufio.NewWriterSize(cmd.OutOrStdout(), 1<<16)
+	defer out.Flush()
+	w.Trace(out)
+	return w.Run()
+}
+
+// report prints the outcome of one run and ends with its exit code. The last line
+// of a failure is the command that replays it.
+func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
+	out, name := cmd.OutOrStdout(), src.name(cmd, r)
+	if asJSON(cmd) {
+		if err := printJSON(out, outcomeOf(r, name)); err != nil {
+			return err
+		}
+		return exitFor(r.Failure)
+	}
+	if verbose(cmd) {
+		faults, _ := faultList(&r.Faults)
+		fmt.Fprintf(out, "options %s\nfaults%s\n", r.Options, faults)
+	}
+	if r.Failure == nil || verbose(cmd) {
+		printFigures(out, r)
+	}
+	if r.Failure != nil {
+		run, _, _ := strings.Cut(name, " ")
+		printFailure(out, run, r.Failure)
+		for i := range r.Also {
+			printFailure(out, run, &r.Also[i])
+		}
+		whole := name // with what followed the first failure
+		if on, _ := cmd.Flags().GetBool("go-on"); on {
+			whole += " --go-on"
+		}
+		printHints(out, hint{program + " show " + whole + " --html page.html", "what happened, as a picture"},
+			hint{program + " shrink " + name + " --out min.schedule", "a smaller run that fails in the same way"},
+			hint{program + " replay " + whole, "the full trace"})
+	}
+	return exitFor(r.Failure)
+}
+
+func printFigures(out io.Writer, r *cluster.Result) {
+	verdict := "ok"
+	if r.Failure != nil {
+		verdict = r.Failure.Check
+	}
+	fmt.Fprintf(out, "run seed=%d verdict=%s hash=%016x events=%d messages=%d syncs=%d updates=%d reads=%d lease_reads=%d virtual=%ss\n",
+		r.Seed, verdict, r.Hash, r.Stats.Events, r.Stats.Messages, r.Stats.Syncs, r.Stats.Updates, r.Stats.Reads,
+		r.Stats.LeaseReads, seconds(r.Virtual))
+}

@@ -1,0 +1,51 @@
+package cluster
+
+import (
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// New makes a world at true time 0 in which nothing has happened yet. judge returns the Observer
+// that holds what happens against the checks.
+func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults, judge func(*World) Observer) *World {
+	lease := opts.Lease
+	opts.Trim()
+	w := &World{Opts: opts, faults: faults, Seed: seed, Rec: choice.Recorder{Next: d}, Hash: choice.FnvOffset,
+		Laws: Laws{Sync: choice.SyncLaw(opts.Sync, lease), Stall: choice.StallLaw(lease), Quick: choice.QuickLaw(), Turn: choice.TurnLaw(),
+			Fault: choice.FaultLaw(lease), Down: choice.DownLaw(lease), Rate: choice.RateLaw(lease), Think: choice.ThinkLaw(opts.Think, lease),
+			Redial: choice.RedialLaw(lease), Silence: choice.SilenceLaw(lease), Replay: choice.ReplayLaw(lease), Haunt: choice.HauntLaw(lease), Crawl: choice.CrawlLaw(lease)}}
+	w.Nemesis = Nemesis{W: w}
+	w.Live = Liveness{W: w}
+	w.Bulk = &Bulk{W: w}
+	w.Budget = LossBudget{W: w}
+	w.History = History{W: w}
+	w.Watch = NewWatch(w)
+	for i := range opts.Nodes {
+		w.Nodes = append(w.Nodes, NewNode(w, core.Seat(i)))
+	}
+	w.Connect()
+	ledgers := make([]*oracle.Ledger, len(w.Nodes))
+	for i, n := range w.Nodes {
+		ledgers[i] = n.Ledger
+	}
+	w.Truth = NewTruth(&w.Opts, ledgers)
+	w.Checks = judge(w)
+	w.Truth.Proposals.Fresh = w.Watch.Proposed
+	w.Truth.Ghost.Changed = w.changed
+	return w
+}
+
+// Begin lets every node start for the first time, clients ask, and the faults of the options come.
+func (w *World) Begin() {
+	w.StartAll()
+	w.Nemesis.Begin()
+	for i := range w.Opts.Clients {
+		w.AddClient()
+		w.Clients[i].Begin()
+	}
+	w.Bulk.Begin()
+	w.Truces()
+	w.Push(Event{At: w.End(), Kind: EvHeal})
+}

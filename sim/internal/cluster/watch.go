@@ -1,0 +1,337 @@
+package cluster
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// watch counts the marks of a run: it looks at trace events, at the wire, at starts
+// and deaths, and at the end at what the disks held. It changes nothing.
+type watch struct {
+	w      *World
+	counts MarkCounts
+	seats  [config.MaxNodes]watched
+
+	leader     lead
+	holder     core.Seat // who served last, and until when as far as was seen
+	heldAt     int64
+	handedOver int64 // when a master last handed over, and to whom
+	heir       core.Seat
+	inside     replica.JobKind // in which a node is dying; noJob: in none
+	unknown    [][]byte        // updates of unknown outcome, encoded
+}
+
+// lead is who became master last.
+type lead struct {
+	seat core.Seat
+	life uint32
+}
+
+// watched is what is known of a node since its last start.
+type watched struct {
+	ballot    core.Ballot // that it leads in; zero: none
+	stood     core.Ballot // that it stood in last
+	stoodAt   int64
+	commit    core.Instance
+	refused   bool // somebody, as it had just restarted
+	batches   int  // synced
+	installed bool // a snapshot, above which its log has not begun yet
+	fetching  bool
+	source    core.Seat
+	served    bool  // when it stopped
+	fileBytes int64 // of its store, by the last slice of a checkpoint
+	// From before the last start:
+	powerBefore bool // the process before ended in a power loss
+	full        int  // operations that found no room, by the last sync
+}
+
+// NewWatch notes the marks of a run.
+func NewWatch(w *World) watch {
+	return watch{w: w, leader: lead{seat: core.NoSeat}, holder: core.NoSeat, heir: core.NoSeat, inside: noJob}
+}
+
+// noJob is above every kind of job.
+const noJob = replica.JobKind(255)
+
+// Hit notes that a situation came up.
+func (k *watch) Hit(m Mark) { k.counts[m]++ }
+
+func (k *watch) hitIf(cond bool, m Mark) {
+	if cond {
+		k.Hit(m)
+	}
+}
+
+// Traced takes in a spec action of a node.
+func (k *watch) Traced(n *Node, e *core.Event) {
+	s := &k.seats[n.Seat]
+	s.commit = e.Commit
+	switch e.Action {
+	case core.ActStart:
+		k.stands(n, e.Ballot)
+	case core.ActMaster:
+		k.leads(n, e.Ballot)
+	case core.ActStepDown:
+		s.ballot = core.Ballot{}
+	case core.ActPromise:
+		k.hitIf(s.refused, MarkQuarantineOver)
+		s.refused = false
+	case core.ActHandOver:
+		k.Hit(MarkHandOver)
+		k.handedOver, k.heir = k.w.Now, e.From
+	case core.ActCatchUp:
+		k.Hit(MarkCaughtUp)
+		k.hitIf(n.recent(), MarkWipedLearns)
+	case core.ActInstall:
+		s.installed, s.fetching = true, false
+		k.Hit(MarkSnapshot)
+		k.hitIf(n.recent(), MarkWipedLearns)
+	case core.ActSetting:
+		k.hitIf(k.w.Truth.Ghost.Waives(), MarkWaived)
+	default: // the others are too common to tell much
+	}
+}
+
+func (k *watch) stands(n *Node, b core.Ballot) {
+	for i := range k.w.Nodes {
+		o := &k.seats[i]
+		rival := i != int(n.Seat) && !o.stood.IsZero() && o.ballot.IsZero() && k.w.Now-o.stoodAt < int64(k.w.Opts.Lease)/4
+		k.hitIf(rival, MarkDuel)
+	}
+	k.seats[n.Seat].stood, k.seats[n.Seat].stoodAt = b, k.w.Now
+}
+
+func (k *watch) leads(n *Node, b core.Ballot) {
+	for i := range k.w.Nodes {
+		k.hitIf(i != int(n.Seat) && !k.seats[i].ballot.IsZero(), MarkTwoMasters)
+	}
+	k.hitIf(k.leader == lead{n.Seat, n.Life}, MarkRaise)
+	k.hitIf(k.heir == n.Seat && k.w.Now-k.handedOver < int64(k.w.Opts.Lease)/2, MarkHandOverQuick)
+	k.heir = core.NoSeat
+	k.leader = lead{n.Seat, n.Life}
+	k.seats[n.Seat].ballot = b
+}
+
+// Sent takes in a message that leaves.
+func (k *watch) Sent(env *core.Envelope) {
+	s := &k.seats[env.From]
+	switch m := env.Msg.(type) {
+	case *core.Behind:
+		k.Hit(MarkBehind)
+	case *core.Nack:
+		k.hitIf(m.Reason == core.RefusedGrant, MarkGrantHonoured)
+		if m.Reason == core.RefusedQuarantine {
+			s.refused = true
+			k.Hit(MarkQuarantine)
+		}
+	case *core.Accept:
+		k.hitIf(len(m.Values) > 0 && k.leader.seat != env.From && k.leader.seat != core.NoSeat, MarkOldMaster)
+	case *core.Entries:
+		k.w.Nodes[env.From].Feeds(env.To, m)
+	case *core.SnapshotOffer:
+		n := k.w.Nodes[env.From]
+		k.hitIf(n.Replica != nil && n.Fed[env.To].Asked >= max(n.Replica.Status(n.Clk.At(k.w.Now)).Log.Base, 1), MarkSnapshotFaster)
+		n.OffersSnapshot(env.To)
+	case *core.SnapshotFetch:
+		k.hitIf(!m.Begin && s.fetching && s.source != env.To, MarkSnapshotResumed)
+		s.fetching, s.source = true, env.To
+	default: // says nothing rare
+	}
+}
+
+// Received takes in a message that arrives.
+func (k *watch) Received(env *core.Envelope) {
+	s := &k.seats[env.To]
+	leads := !s.ballot.IsZero()
+	switch m := env.Msg.(type) {
+	case *core.Chosen:
+		k.hitIf(leads && m.B == s.ballot && m.Commit > s.commit, MarkLift)
+	case *core.Nack:
+		k.hitIf(leads && m.B == s.ballot && m.Commit > s.commit, MarkLift)
+	case *core.Promise:
+		k.hitIf(m.B != s.stood, MarkLatePromise)
+	case *core.Accepted:
+		k.hitIf(m.B != s.ballot, MarkLateAccepted)
+	case *core.Fetch:
+		k.w.Nodes[env.To].Asked(env.From, m)
+	default: // says nothing rare
+	}
+}
+
+// Proposed takes in a value that a ballot proposes for the first time.
+func (k *watch) Proposed(seat core.Seat, b core.Ballot, i core.Instance, digest uint64) {
+	g := k.w.Truth.Ghost
+	if i >= core.Instance(len(g.Slots)) {
+		return
+	}
+	s := &g.Slots[i]
+	if !slices.ContainsFunc(s.Votes, func(v oracle.Vote) bool { return v.Digest == digest && v.Ballot.Less(b) }) {
+		return // it is new
+	}
+	if s.Chosen && s.Digest == digest {
+		k.Hit(MarkChosenAgain)
+	} else {
+		k.Hit(MarkRevivesUnchosen)
+	}
+	own := k.w.Nodes[seat].Ledger.At(i)
+	switch {
+	case len(own) == 0:
+		k.Hit(MarkAdoptsUnseen)
+	case !slices.ContainsFunc(own, func(h oracle.Held) bool { return h.Digest == digest }):
+		k.Hit(MarkAdoptsOverOwn)
+	}
+}
+
+// started takes in that a process has recovered what its disk holds.
+func (k *watch) started(n *Node) {
+	torn := func(said string) bool { return strings.Contains(said, "torn, never acknowledged") }
+	k.hitIf(slices.ContainsFunc(n.Replica.Recovery(), torn), MarkTornTail)
+}
+
+// synced takes in that a batch of a node's log is durable.
+func (k *watch) synced(n *Node) {
+	s := &k.seats[n.Seat]
+	s.batches++
+	s.installed = false
+	if n.NoRoom > k.w.Now {
+		return
+	}
+	full := n.Disk.Counters().Full
+	k.hitIf(full > s.full, MarkDiskRelieved)
+	s.full = full
+}
+
+// sliced takes in that a slice of a checkpoint has run.
+func (k *watch) sliced(n *Node) {
+	s, size := &k.seats[n.Seat], n.Machine.Stats().Tree.FileBytes
+	k.hitIf(size < s.fileBytes, MarkVacuum)
+	s.fileBytes = size
+}
+
+// dies takes in that a process is about to end, inside a job or anywhere.
+func (k *watch) dies(n *Node, power bool) {
+	s := &k.seats[n.Seat]
+	k.hitIf(power && s.powerBefore && s.batches == 0, MarkPowerTwice)
+	k.hitIf(power && n.Replica == nil, MarkPowerInStart)
+	k.hitIf(s.installed, MarkInstallLog)
+	k.hitIf(power && k.inside == replica.JobCheckpoint, MarkCheckpointCut)
+	if k.inside == replica.JobImport {
+		renamed := slices.ContainsFunc(n.Disk.Pending(), func(op simdisk.Op) bool { return op.Kind == simdisk.OpRename && op.To == StorePath })
+		k.hitIf(renamed, MarkInstallRenamed)
+		k.hitIf(!renamed, MarkInstallWriting)
+	}
+	if n.Ledger.Genesis == nil {
+		for _, o := range k.w.Nodes {
+			k.hitIf(o.Ledger.Genesis != nil && n.Ledger.MemberOf(o.Ledger.Genesis), MarkHalfGenesis)
+		}
+	}
+	up := slices.ContainsFunc(k.w.Nodes, func(o *Node) bool { return o != n && o.Up })
+	k.hitIf(power && !up, MarkDark)
+	k.seats[n.Seat] = watched{powerBefore: power, full: s.full}
+	k.inside = noJob
+}
+
+// stopsItself takes in that a process ends because its disk failed it.
+func (k *watch) stopsItself(n *Node) {
+	k.Hit(MarkStopsItself)
+	k.seats[n.Seat] = watched{full: k.seats[n.Seat].full}
+}
+
+// pauses takes in that a process stops, goesOn that it goes on.
+func (k *watch) pauses(n *Node) { k.seats[n.Seat].served = k.w.Truth.Leases.Holder == n.Seat }
+
+func (k *watch) goesOn(n *Node) {
+	h := k.w.Truth.Leases.Holder
+	k.hitIf(k.seats[n.Seat].served && h != core.NoSeat && h != n.Seat, MarkOverslept)
+	k.seats[n.Seat].served = false
+}
+
+// Holds takes in who would serve at a true instant.
+func (k *watch) Holds(seat core.Seat) {
+	if seat == core.NoSeat {
+		return
+	}
+	lease := int64(k.w.Opts.Lease)
+	released := k.handedOver > 0 && k.w.Now-k.handedOver < lease
+	k.hitIf(k.holder != core.NoSeat && k.holder != seat && k.w.Now-k.heldAt < lease/8 && !released, MarkCloseCall)
+	k.holder, k.heldAt = seat, k.w.Now
+}
+
+// goesLong takes in a read that finds no view under a lease.
+func (k *watch) goesLong(n *Node) {
+	k.hitIf(!k.seats[n.Seat].ballot.IsZero() && !n.Replica.Reads().Leased(n.ClockFn), MarkReadRefused)
+}
+
+// refused takes in that a process has refused a request.
+func (k *watch) refused(r *Request, why error) {
+	k.hitIf(errors.Is(why, replica.ErrOldVersion), MarkTooEarly)
+	if errors.Is(why, replica.ErrBusy) {
+		long := k.w.Now-r.Taken > int64(k.w.Opts.Lease)/2
+		k.hitIf(long, MarkBusyMemory)
+		k.hitIf(!long, MarkBusy)
+	}
+}
+
+// outcomeUnknown takes in an update whose client doesn't know. Others than a Set may
+// have been chosen for another client as well.
+func (k *watch) outcomeUnknown(r *Request) {
+	_, u := command.Caller(r.Op.Update)
+	if _, ok := u.(command.Set); ok {
+		k.unknown = append(k.unknown, r.Encoded)
+	}
+}
+
+// usersSeen takes in the answer that a client got.
+func (k *watch) usersSeen(r *Request) {
+	_, bare := command.Caller(r.Op.Update)
+	_, changes := bare.(command.UserChange)
+	_, revokes := bare.(command.RevokeRole)
+	k.hitIf(r.result.Code == command.CodeDenied, MarkUpdateDenied)
+	k.hitIf(r.Reply.Code == command.CodeDenied, MarkReadDenied)
+	k.hitIf(changes && r.result.Code == command.CodeOK, MarkUsersChanged)
+	k.hitIf(revokes && r.result.Code == command.CodeOK, MarkRoleRevoked)
+}
+
+// finish looks at what the disks held in the whole run.
+func (k *watch) finish() {
+	g := k.w.Truth.Ghost
+	for i := range g.Slots {
+		k.slot(&g.Slots[i], g.Configuration(core.Instance(i)))
+	}
+	for _, n := range k.w.Nodes {
+		for _, all := range n.Ledger.Accepted {
+			k.hitIf(slices.ContainsFunc(all, func(h oracle.Held) bool { return h.Digest != all[0].Digest }), MarkVoteReplaced)
+		}
+	}
+	k.hitIf(k.w.Truth.orders.Together, MarkTogether)
+	if k.w.Failure != nil {
+		return // what is chosen may be beyond telling
+	}
+	for _, u := range k.unknown {
+		chosen := false
+		for i := core.Instance(1); i <= g.Prefix && !chosen; i++ {
+			chosen = bytes.Contains(g.Value(i), u)
+		}
+		k.hitIf(chosen, MarkUnknownApplied)
+		k.hitIf(!chosen, MarkUnknownLost)
+	}
+}
+
+func (k *watch) slot(s *oracle.Slot, c *oracle.Configuration) {
+	k.hitIf(len(s.Votes) >= 3, MarkThreeBallots)
+	k.hitIf(len(s.Values) >= 3, MarkThreeValues)
+	k.hitIf(s.Chosen && len(s.Values) > 1, MarkStrayValue)
+	for i := range s.Votes {
+		v := &s.Votes[i]
+		k.hitIf(s.Chosen && v.Ballot == s.Ballot && c.Majority(v.Seats) && !c.Majority(v.Seats&^k.w.Opts.Witnesses), MarkWitnessDecides)
+	}
+}

@@ -1,0 +1,132 @@
+package config
+
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+)
+
+// bareStep keeps the seeds of focused runs apart: 20000000000007 is the second beside seed 7.
+const bareStep = 10_000_000_000_000
+
+// Bare says whether a seed is that of a focused run: a few seconds of a small cluster with one
+// kind of trouble. Most bugs need but few things together. In a large run these have to fall
+// into one moment among much else; of many small ones with little in the way, some soon have
+// just them. What takes a long history, or several kinds of trouble, is for the other seeds.
+func Bare(seed uint64) bool { return seed >= bareStep }
+
+// WithBare returns the seeds that a search runs for one: itself, and one of each bare theme.
+// All of these together take about half of the time.
+func WithBare(seed uint64) []uint64 {
+	all := []uint64{seed}
+	if Bare(seed) {
+		return all
+	}
+	for k := range BareThemes {
+		all = append(all, seed+uint64(k+1)*bareStep)
+	}
+	return all
+}
+
+// BareThemes are drawn by their numbers: a new one goes to the end.
+var BareThemes = []theme{
+	{"bare disks", func(o *Options, s *choice.Stream) { // that lose what was durable, under processes that read wrongly what is left
+		o.bare(FaultRestart, FaultPower, FaultFlip)
+		if s.Below(2) == 0 {
+			o.Faults = o.Faults.With(choice.Pick(s, FaultZeroed, FaultCutShort, FaultFileLost, FaultUnreadable, FaultPhantom, FaultMisdirected, FaultRollback))
+		}
+		o.Nodes, o.Rot, o.Misread, o.Cache = choice.Pick(s, 2, 2, 3), choice.Million, choice.Pick(s, 0, 400_000), choice.Pick(s, 0, 1)
+	}},
+	{"bare starts", func(o *Options, s *choice.Stream) { // one after the other, on a log that is cut all the time
+		o.calm(FaultRestart)
+		o.Nodes, o.Misread, o.Leases, o.Ops, o.Keys, o.Bulk = 1, choice.Million, choice.Pick(s, 4, 6), choice.Pick(s, 30, 100), 1, 10
+		o.shortLog()
+		o.MaxEntries, o.FreezeEntries, o.Period = choice.Pick(s, 4, 8), 4, 1
+	}},
+	{"bare memory", func(o *Options, s *choice.Stream) { // that is full, since checkpoints stall, while masters change
+		o.calm(FaultDropMaster)
+		o.Nodes, o.Think, o.Ops, o.Keys = choice.Pick(s, 2, 3), "busy", 100, 1
+		o.Bulk, o.FreezeEntries, o.Stall, o.Orders = 30, 1, 300_000, 300_000
+	}},
+	{"bare reads", func(o *Options, s *choice.Stream) { // of what was damaged under a process that keeps hardly anything in memory
+		o.calm(FaultFlip)
+		if s.Below(2) == 0 {
+			o.Faults = o.Faults.With(FaultRestart).With(FaultIsolate)
+		}
+		o.Fault, o.Rot, o.Crawl, o.Cache, o.Pages = choice.Million, choice.Million, 300_000, 1, 1<<12
+		o.Lease, o.Leases, o.Ops, o.Think = 200*time.Millisecond, 10, 100, "busy"
+		o.Bulk, o.FreezeEntries = 30, 10
+	}},
+	{"bare digests", func(o *Options, s *choice.Stream) { // that differ, while nodes fall behind a short log
+		o.calm(FaultIsolate)
+		if s.Below(2) == 0 {
+			o.Faults = o.Faults.With(FaultIsolateMaster).With(FaultKillMaster).With(FaultPauseMaster)
+		}
+		o.shortLog()
+		o.Astray, o.Period, o.FreezeEntries = choice.Million, 1, choice.Pick(s, 5, 20)
+		o.Lease, o.Leases, o.Clients, o.Ops, o.Think = 200*time.Millisecond, 6, 4, 100, "busy"
+		o.Lose, o.Crawl, o.LeaveOut = choice.Pick(s, 0, 100_000), choice.Pick(s, 0, 300_000), s.Below(2) == 0
+		o.Sync = choice.Pick(s, "fast", "slow")
+		if s.Below(2) == 0 {
+			o.Faults, o.Rot = o.Faults.With(FaultUnreadable), choice.Million
+		}
+		o.Weak = choice.Pick(s, 0, 700_000)
+	}},
+	{"bare remains", func(o *Options, s *choice.Stream) { // of a cluster that forgot how far it was, one node of which stays half broken
+		o.calm(FaultPowerAll, FaultPowerMost)
+		if s.Below(2) == 0 {
+			o.shortLog()
+			o.FreezeEntries = choice.Pick(s, 5, 20)
+		}
+		o.Lease, o.Leases, o.Clients, o.Ops, o.Think = 200*time.Millisecond, 4, 2, 60, "busy"
+		o.Power, o.Lost, o.Period, o.Fault = choice.Million, 700_000, 1, choice.Million
+		o.Lose, o.LeaveOut = choice.Pick(s, 0, 100_000, 300_000), true
+	}},
+	{"bare losses", func(o *Options, s *choice.Stream) { // of what came last, where one node alone may lead and the other's log is damaged
+		o.calm(FaultCrashAll, FaultFlip)
+		o.Nodes, o.Masters, o.Fault, o.Rot, o.Orders = 2, core.SeatSet(0).With(1), choice.Million, choice.Million, choice.Million
+		o.Lease, o.Leases, o.Ops, o.Keys, o.Cache = 200*time.Millisecond, 10, 5, 1, 1
+		o.Sync, o.Lost, o.Eaten, o.Evict, o.Freed = "disk", choice.Million, choice.Pick(s, 500_000, choice.Million), choice.Million, true
+		o.FreezeEntries, o.Period, o.Hold = 5, 1, 5
+	}},
+	{"bare heads", func(o *Options, s *choice.Stream) { // of files, both copies of which are damaged in time
+		o.calm(FaultFlip)
+		o.Fault, o.Rot, o.Heads, o.Period = choice.Million, choice.Million, choice.Million, 1
+		o.Lease, o.Leases, o.Ops, o.Keys = 200*time.Millisecond, 40, choice.Pick(s, 0, 10), 1
+	}},
+	{"bare sites", func(o *Options, _ *choice.Stream) { // one of which has a single voter, which must hold every update
+		o.calm(FaultRestart)
+		o.Datacentres, o.Rule, o.Masters = 2, core.RuleLocality.String(), core.SeatSet(0).With(0)
+		o.Lease, o.Leases, o.Clients, o.Ops, o.Think = 200*time.Millisecond, 40, 4, 30, "busy"
+		o.Delay, o.Lose, o.Sync, o.Batch = "exponential", 300_000, "disk", 300
+		o.Fault, o.Power, o.Lost, o.JobCrash, o.Period = choice.Million, choice.Million, 500_000, 50_000, 1
+	}},
+	{"bare members", bareMembers},
+	{"bare revisions", func(o *Options, s *choice.Stream) { // with locks and watchers, in stores that come from checkpoints and snapshots
+		o.calm(FaultRestart, FaultIsolate, FaultOutrun, choice.Pick(s, FaultPower, FaultPowerAll), choice.Pick(s, FaultIsolateMaster, FaultPauseMaster, FaultDropMaster))
+		o.Lease, o.Leases, o.Ops, o.Revisions = choice.Pick(s, 200*time.Millisecond, time.Second), 6, 5, 2
+		o.Delay, o.Sync, o.Lose = choice.Pick(s, "local", "lan"), choice.Pick(s, "fast", "disk"), choice.Pick(s, 0, 0, 100_000)
+		if s.Below(3) > 0 {
+			o.shortLog()
+		}
+		o.FreezeEntries, o.Vacuum, o.Chunk = choice.Pick(s, 20, 100), choice.Pick(s, 0, 1), choice.Pick(s, 0, 4_000)
+	}},
+}
+
+// bare leaves out even more than plain, and makes what is left small and quick.
+func (o *Options) bare(faults ...Fault) {
+	o.plain(faults...)
+	o.Delay, o.FIFO, o.Lose, o.Duplicate, o.Reset, o.Replay, o.Echo, o.Haunt = "local", true, 0, 0, 0, 0, 0, 0
+	o.Lease, o.Leases = 200*time.Millisecond, 10
+	o.Clients, o.Ops, o.Pipeline = 1, 20, 0
+}
+
+// calm leaves nothing but those faults, in most slots.
+func (o *Options) calm(faults ...Fault) {
+	*o = Calm()
+	o.Clients, o.Ranges, o.Fault = 1, false, 700_000
+	for _, f := range faults {
+		o.Faults = o.Faults.With(f)
+	}
+}

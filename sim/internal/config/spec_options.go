@@ -1,0 +1,71 @@
+package config
+
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+)
+
+// SpecOptions are a seed's own options, made short enough for a model checker that
+// walks every step, and without what other specs than TLogPaxos treat: lost disks and
+// identities, datacentres, damage, clocks that err by more than they may. A sample of
+// them has clusters of all sizes, and runs about each of specThemes.
+func SpecOptions(seed uint64) Options {
+	o := Swarm(seed)
+	s := choice.NamedStream(seed, "options/spec")
+	o.specCluster(s)
+	o.Lease, o.Leases = choice.Pick(s, 500*time.Millisecond, time.Second, 2*time.Second), 3+s.Below(4)
+	o.Clients, o.Ops = 1+s.Below(2), 5+s.Below(10)
+	o.Datacentres, o.Rule, o.Sites, o.Far, o.FarBack = 0, "majority", 0, sameLaw, sameLaw
+	o.Rot, o.Bulk, o.Uneven, o.Drift, o.ReadPause = 0, 0, false, false, 0
+	o.Pipeline, o.Room = 0, 0                    // what comes together is one instance, and there is less to tell
+	o.Campaign, o.Batch = campaignRecoverable, 0 // the spec's disk has all of a step or nothing
+	o.Flight = 0                                 // it proposes again in one step
+	o.Addresses, o.Delta, o.Users = false, 0, 0
+	specThemes[s.Below(len(specThemes))](&o, s)
+	return o
+}
+
+// specCluster draws who is there: mostly three voters, but every size has its own quorums,
+// and a learner takes up what it never voted for.
+func (o *Options) specCluster(s *choice.Stream) {
+	o.Nodes, o.Learners, o.Witnesses, o.Masters, o.Preferred = choice.Pick(s, 1, 3, 3, 3, 3, 4, 5, 5), 0, o.Witnesses&1, 0, 0
+	if o.Nodes == 4 {
+		o.Learners = core.SeatSet(0).With(core.Seat(s.Below(o.Nodes)))
+		o.Witnesses &^= o.Learners
+	}
+	if o.Nodes == 1 {
+		o.Witnesses = 0
+	}
+}
+
+// specThemes are what a run may be about.
+var specThemes = []func(o *Options, s *choice.Stream){
+	func(o *Options, s *choice.Stream) { // masters come and go
+		o.Faults = (o.Faults &^ specFaults).With(choice.Pick(s, FaultCrash, FaultPower, FaultKillMaster, FaultPowerAll)).
+			With(choice.Pick(s, FaultIsolateMaster, FaultMasterLink, FaultAccepts, FaultPauseMaster))
+		o.Fault, o.Orders = max(o.Fault, 300_000), 100_000
+	},
+	func(o *Options, s *choice.Stream) { // they hand over, and die in the middle of it
+		o.Faults = FaultSet(0).With(FaultDropMaster).With(choice.Pick(s, FaultCrash, FaultKillMaster, FaultMasterLink))
+		o.specCalm()
+		o.Orders = 400_000
+	},
+	func(o *Options, s *choice.Stream) { // a node that was away needs a snapshot
+		o.Faults = FaultSet(0).With(FaultIsolate).With(choice.Pick(s, FaultMute, FaultRestart, FaultPower))
+		o.specCalm()
+		o.MaxEntries, o.FreezeEntries, o.Retain, o.Hold, o.Segment = 1, 2, 0, 1, 0
+		o.Clients, o.Ops, o.Think = 2, 25+s.Below(15), "spread"
+	},
+}
+
+// specCalm leaves a run to its faults: what they do takes the others to go on meanwhile.
+func (o *Options) specCalm() {
+	o.Delay, o.Sync, o.Lose, o.Stall, o.Crawl, o.LeaveOut = "lan", "fast", 0, 0, 0, false
+	o.Nodes, o.Leases, o.Fault, o.Orders = max(o.Nodes, 3), 8, choice.Million, 0
+}
+
+// specFaults take durable bytes, or whole disks, or change the voters.
+var specFaults = (diskLosses | memberOrders).With(FaultSwap).With(FaultFlip).With(FaultZeroed).With(FaultUnreadable).With(FaultCutShort).
+	With(FaultFileLost).With(FaultPhantom).With(FaultMisdirected)

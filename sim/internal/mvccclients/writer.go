@@ -1,0 +1,19 @@
+package mvccclients
+
+import (
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+)
+
+// maxAnswerBytes is more than any answer has.
+const maxAnswerBytes = 1 << 20
+
+// write asks any node a question, and sends an update.
+func (c *client) write() {
+	p, query := c.anyProcess(), c.Query()
+	c.read(p, func(r mvcc.Reader, at core.Instance) {
+		c.Counts.Queries++
+		c.report(p.node, c.truth.Answered(at, query, mvcc.Query(r, query, maxAnswerBytes)))
+	})
+	c.update(c.Update(), func(mvcc.Result) {})
+}

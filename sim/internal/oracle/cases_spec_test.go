@@ -1,0 +1,213 @@
+package oracle
+
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// Cases of spec-step. Each is a short run of three nodes, of which one event, or one of its
+// fields, is not what the spec allows.
+
+// enacted is a run as the events tell it.
+type enacted struct {
+	s     *Steps
+	now   core.Time
+	pos   [3]core.Position
+	state [3]core.Event // as last reported
+	found *Violation
+}
+
+func enact() *enacted {
+	return &enacted{s: NewSteps(&config.Options{Nodes: 3}), now: 1000}
+}
+
+// takes lets a node take a step; what it reports after it is as change leaves it.
+func (p *enacted) takes(seat core.Seat, e core.Event, change func(*core.Event)) *enacted {
+	p.now++
+	state := &p.state[seat]
+	if change != nil {
+		change(state)
+	}
+	e.Promised, e.Commit, e.Role = state.Promised, state.Commit, state.Role
+	e.Position, e.Durable = p.pos[seat]+1, p.pos[seat]
+	if e.Action == core.ActSync {
+		p.pos[seat]++
+		e.Durable = p.pos[seat]
+	}
+	p.found = Earlier(p.found, p.s.Took(seat, true, p.now, &e))
+	return p
+}
+
+func (p *enacted) syncs(seats ...core.Seat) *enacted {
+	for _, seat := range seats {
+		p.takes(seat, core.Event{Action: core.ActSync}, nil)
+	}
+	return p
+}
+
+// stands lets a node win a ballot with the promise of another; the nodes that are named sync.
+func (p *enacted) stands(seat, voter core.Seat, b core.Ballot, synced ...core.Seat) *enacted {
+	p.takes(seat, core.Event{Action: core.ActStart, Ballot: b}, func(e *core.Event) { e.Promised, e.Role = b, core.RoleCandidate })
+	p.syncs(seat)
+	p.takes(voter, core.Event{Action: core.ActPromise, Ballot: b, From: seat}, func(e *core.Event) { e.Promised, e.Role = b, core.RoleFollower })
+	return p.syncs(synced...)
+}
+
+func (p *enacted) leads(seat core.Seat, b core.Ballot, q core.SeatSet) *enacted {
+	return p.takes(seat, core.Event{Action: core.ActMaster, Ballot: b, Quorum: q}, func(e *core.Event) { e.Role = core.RoleMaster })
+}
+
+func (p *enacted) proposes(seat core.Seat, b core.Ballot, i core.Instance, v uint64) *enacted {
+	return p.takes(seat, core.Event{Action: core.ActPropose, Ballot: b, Instance: i, ValueHash: v}, nil)
+}
+
+func (p *enacted) accepts(seat core.Seat, b core.Ballot, i core.Instance, v uint64) *enacted {
+	return p.takes(seat, core.Event{Action: core.ActAccept, Ballot: b, Instance: i, ValueHash: v}, func(e *core.Event) { e.Promised = b })
+}
+
+func (p *enacted) commits(seat core.Seat, b core.Ballot, i core.Instance) *enacted {
+	return p.takes(seat, core.Event{Action: core.ActCommit, Ballot: b, Instance: i}, func(e *core.Event) { e.Commit = i })
+}
+
+func (p *enacted) leased(seat core.Seat, b core.Ballot, asks core.Action, round uint64) *enacted {
+	return p.takes(seat, core.Event{Action: asks, Ballot: b, Round: round, Period: time.Second}, nil)
+}
+
+func (p *enacted) restarts(seat core.Seat, promised core.Ballot, held ...core.Event) *enacted {
+	p.pos[seat], p.state[seat] = 0, core.Event{Promised: promised, Role: core.RoleFollower}
+	found := append([]core.Event{{Action: core.ActRestart, Promised: promised, Role: core.RoleFollower}}, held...)
+	p.found = Earlier(p.found, p.s.Restarted(seat, true, false, p.now, found))
+	return p
+}
+
+// elected is a run in which node 0 leads in ballot 1.1 with node 1's promise.
+func elected() (*enacted, core.Ballot) {
+	b := Ballot(1, 1)
+	return enact().stands(0, 1, b, 1).leads(0, b, 0b011), b
+}
+
+// atBoundary is a run in which node 0 has got all chosen before a boundary, behind which node 1 has
+// no vote and node 2 is member 4. Node 2 has caught up.
+func atBoundary() (*enacted, core.Ballot) {
+	p, b := elected()
+	p.s.Changed(1, 3, []core.MemberID{1, 0, 4})
+	for i := core.Instance(1); i < 3; i++ {
+		p.proposes(0, b, i, 7).syncs(0).accepts(1, b, i, 7).syncs(1).commits(0, b, i)
+		p.takes(2, core.Event{Action: core.ActTake, Ballot: b, Instance: i, ValueHash: 7}, func(e *core.Event) { e.Commit = i })
+	}
+	return p, b
+}
+
+// behindBoundary is that run when nodes 0 and 2 have entered the new configuration.
+func behindBoundary() *enacted {
+	p, b := atBoundary()
+	enters := core.Event{Action: core.ActSwitch, Instance: 3}
+	p.takes(0, core.Event{Action: core.ActStepDown, Ballot: b}, func(e *core.Event) { e.Role = core.RoleFollower })
+	return p.takes(0, enters, nil).takes(2, enters, nil)
+}
+
+var stepCases = []Case{
+	{Flaw: "a ballot goes on behind its boundary", Play: func(flawed bool) *Violation {
+		p, b := atBoundary()
+		if !flawed {
+			b = Ballot(2, 1)
+			p = behindBoundary().stands(0, 2, b, 2).leads(0, b, 0b101)
+		}
+		return p.proposes(0, b, 3, 8).found
+	}},
+	{Flaw: "an old voter promises a ballot of the new ones", Play: func(flawed bool) *Violation {
+		return behindBoundary().stands(0, Pick[core.Seat](flawed, 1, 2), Ballot(2, 1)).found
+	}},
+	{Flaw: "a node stands under the member id that it had before", Play: func(flawed bool) *Violation {
+		return behindBoundary().stands(2, 0, Pick(flawed, Ballot(2, 3), Ballot(2, 4))).found
+	}},
+	{Flaw: "a promise counts before it is durable", Play: func(flawed bool) *Violation {
+		p := enact().stands(0, 1, Ballot(1, 1))
+		if !flawed {
+			p.syncs(1)
+		}
+		return p.leads(0, Ballot(1, 1), 0b011).found
+	}},
+	{Flaw: "a master that no majority promised", Play: func(flawed bool) *Violation {
+		b := Ballot(1, 1)
+		return enact().stands(0, 1, b, 1).leads(0, b, Pick[core.SeatSet](flawed, 0b001, 0b011)).found
+	}},
+	{Flaw: "a report of a promise is not proposed again", Play: func(flawed bool) *Violation {
+		p, b := elected()
+		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1)
+		next := Ballot(2, 3)
+		return p.stands(2, 1, next, 1).leads(2, next, 0b110).proposes(2, next, 1, Pick[uint64](flawed, 8, 7)).found
+	}},
+	{Flaw: "a value is accepted that nobody proposed", Play: func(flawed bool) *Violation {
+		p, b := elected()
+		return p.proposes(0, b, 1, 7).accepts(1, b, 1, Pick[uint64](flawed, 8, 7)).found
+	}},
+	{Flaw: "an accept below the promise", Play: func(flawed bool) *Violation {
+		p, b := elected()
+		p.proposes(0, b, 1, 7)
+		if flawed {
+			p.stands(2, 1, Ballot(2, 3), 1)
+		}
+		return p.accepts(1, b, 1, 7).found
+	}},
+	{Flaw: "an instance is committed before the second vote is durable", Play: func(flawed bool) *Violation {
+		p, b := elected()
+		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7)
+		if !flawed {
+			p.syncs(1)
+		}
+		return p.commits(0, b, 1).found
+	}},
+	{Flaw: "a report that differs from the spec's state", Play: func(flawed bool) *Violation {
+		p, b := elected()
+		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1)
+		return p.takes(0, core.Event{Action: core.ActCommit, Ballot: b, Instance: 1}, func(e *core.Event) { e.Commit = Pick[core.Instance](flawed, 2, 1) }).found
+	}},
+	{Flaw: "a promise against a grant that still counts", Play: func(flawed bool) *Violation {
+		p, b := elected()
+		p.leased(0, b, core.ActLeaseReq, 1).leased(1, b, core.ActGrant, 1)
+		p.now += core.Time(Pick(flawed, time.Second, 2*time.Second))
+		return p.stands(2, 1, Ballot(2, 3), 1).found
+	}},
+	{Flaw: "a lease that a minority granted", Play: func(flawed bool) *Violation {
+		p, b := elected()
+		p.leased(0, b, core.ActLeaseReq, 1).syncs(0)
+		if !flawed {
+			p.leased(1, b, core.ActGrant, 1).syncs(1)
+		}
+		return p.leased(0, b, core.ActHold, 1).found
+	}},
+	{Flaw: "reads after the lease", Play: func(flawed bool) *Violation {
+		p, b := elected()
+		p.leased(0, b, core.ActLeaseReq, 1).leased(1, b, core.ActGrant, 1).syncs(0, 1).leased(0, b, core.ActHold, 1)
+		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1).commits(0, b, 1)
+		return FirstOf(p.found, p.s.Serves(0, p.now+core.Time(Pick(flawed, 2*time.Second, time.Millisecond))))
+	}},
+	{Flaw: "a node says that it holds what it holds in an older ballot", Play: func(flawed bool) *Violation {
+		p, b := elected()
+		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1)
+		next := Ballot(2, 3)
+		p.stands(2, 1, next, 1).leads(2, next, 0b110).proposes(2, next, 1, 7)
+		if !flawed {
+			p.accepts(1, next, 1, 7)
+		}
+		return FirstOf(p.found, p.s.Says(1, &core.HeartbeatReply{B: next, Last: 1}, 1))
+	}},
+	{Flaw: "a restart has forgotten a vote", Play: func(flawed bool) *Violation {
+		p, b := elected()
+		p.proposes(0, b, 1, 7).accepts(1, b, 1, 7).syncs(1)
+		held := []core.Event{{Action: core.ActHeld, Ballot: b, Instance: 1, ValueHash: 7}}
+		return p.restarts(1, b, Pick(flawed, nil, held)...).found
+	}},
+	{Flaw: "a grant is dropped without a Release", Play: func(flawed bool) *Violation {
+		p, b := elected()
+		p.leased(0, b, core.ActLeaseReq, 1).leased(1, b, core.ActGrant, 1)
+		p.takes(0, core.Event{Action: core.ActStepDown, Ballot: b}, func(e *core.Event) { e.Role = core.RoleFollower })
+		if !flawed {
+			p.takes(0, core.Event{Action: core.ActHandOver, Ballot: b, From: 1}, nil)
+		}
+		return p.takes(1, core.Event{Action: core.ActRelease, Ballot: b}, nil).found
+	}},
+}

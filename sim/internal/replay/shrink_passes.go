@@ -1,0 +1,164 @@
+package replay
+
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// passes are what is tried, again and again until nothing helps: what takes much
+// away comes first.
+var passes = []func(*shrinker){
+	(*shrinker).shorten, (*shrinker).dropKinds, (*shrinker).dropClasses, (*shrinker).dropClients, (*shrinker).dropNodes,
+	(*shrinker).dropByKind, (*shrinker).plainLoss, (*shrinker).coarsen, (*shrinker).dropByTime, (*shrinker).calm, (*shrinker).lower,
+}
+
+// passesByTime look at what happens together before they look at what is of a kind.
+var passesByTime = []func(*shrinker){
+	(*shrinker).shorten, (*shrinker).dropClients, (*shrinker).plainLoss, (*shrinker).dropByTime, (*shrinker).dropNodes, (*shrinker).coarsen,
+	(*shrinker).dropKinds, (*shrinker).dropClasses, (*shrinker).dropByKind, (*shrinker).calm, (*shrinker).lower,
+}
+
+// options tries other options with the same decisions.
+func (s *shrinker) options(change func(*config.Options)) bool {
+	o := s.now.Options
+	change(&o)
+	return o != s.now.Options && s.try(o, s.now.Decisions)
+}
+
+// without tries to do without the decisions that drop picks.
+func (s *shrinker) without(drop func(*choice.Decision) bool) bool {
+	if s.tired() || !slices.ContainsFunc(s.now.Decisions, func(d choice.Decision) bool { return drop(&d) }) {
+		return false
+	}
+	left := slices.DeleteFunc(slices.Clone(s.now.Decisions), func(d choice.Decision) bool { return drop(&d) })
+	return s.try(s.now.Options, left)
+}
+
+// reduce lowers a number towards lo while the run still fails: by halves, then by one.
+func (s *shrinker) reduce(lo int, at func(*config.Options) *int) {
+	for {
+		now := *at(&s.now.Options)
+		half := func(o *config.Options) { *at(o) = max(lo, now/2) }
+		one := func(o *config.Options) { *at(o) = max(lo, now-1) }
+		if now <= lo || !s.options(half) && !s.options(one) {
+			return
+		}
+	}
+}
+
+// shorten ends the faulty part earlier.
+func (s *shrinker) shorten() { s.reduce(1, func(o *config.Options) *int { return &o.Leases }) }
+
+func (s *shrinker) dropClients() {
+	s.reduce(0, func(o *config.Options) *int { return &o.Clients })
+	s.reduce(0, func(o *config.Options) *int { return &o.Ops })
+	s.reduce(1, func(o *config.Options) *int { return &o.Keys })
+}
+
+func (s *shrinker) dropNodes() { s.reduce(1, func(o *config.Options) *int { return &o.Nodes }) }
+
+// dropKinds does without whole kinds of decisions, and without those about one node
+// or client.
+func (s *shrinker) dropKinds() {
+	for k := choice.DecisionKind(1); k < choice.DecisionEnd; k++ {
+		if s.without(func(d *choice.Decision) bool { return d.Kind == k }) {
+			continue
+		}
+		for a := range uint8(64) {
+			s.without(func(d *choice.Decision) bool { return d.Kind == k && d.A == a })
+		}
+	}
+}
+
+// dropClasses does without whole classes of faults.
+func (s *shrinker) dropClasses() {
+	for f := range config.SlotFaults {
+		s.options(func(o *config.Options) { o.Faults &^= 1 << f })
+	}
+}
+
+// dropByKind and dropByTime look for decisions to do without: halves, quarters, …
+// single ones, from the end of the list or, forward, from its beginning. Decisions that belong together are
+// neighbours in one of the two orders.
+func (s *shrinker) dropByKind() {
+	s.drop(func() []choice.Decision {
+		list := slices.Clone(s.now.Decisions)
+		slices.SortStableFunc(list, func(a, b choice.Decision) int { return int(a.Kind) - int(b.Kind) })
+		return list
+	})
+}
+
+func (s *shrinker) dropByTime() {
+	s.drop(func() []choice.Decision { return s.now.Decisions })
+}
+
+func (s *shrinker) drop(order func() []choice.Decision) {
+	list := order()
+	for size := max(1, len(list)/2); size > 0; size /= 2 {
+		for done := 0; done < len(list) && !s.tired(); {
+			start, end := max(0, len(list)-done-size), len(list)-done
+			if s.forward {
+				start, end = done, min(len(list), done+size)
+			}
+			if s.try(s.now.Options, slices.Concat(list[:start], list[end:])) {
+				list = order()
+			} else {
+				done += size
+			}
+		}
+	}
+}
+
+// sizes are the options that have passes of their own.
+var sizes = []string{"nodes", "leases", "clients", "ops", "keys"}
+
+// calm turns options into those of a run without faults, one by one.
+func (s *shrinker) calm() {
+	quiet := config.Calm()
+	for _, f := range config.Fields {
+		if slices.Contains(sizes, f.Name) {
+			continue
+		}
+		s.options(func(o *config.Options) {
+			if err := f.Parse(o, f.Print(&quiet)); err != nil {
+				panic(err) // options print what they read
+			}
+		})
+	}
+	s.options(func(o *config.Options) { o.FIFO = true })
+}
+
+// lower makes choices smaller: all of a kind at once, then each by bisection.
+func (s *shrinker) lower() {
+	for k := choice.DecisionKind(1); k < choice.DecisionEnd; k++ {
+		s.rewrite(func(d *choice.Decision) bool { return d.Kind == k && d.Choice > 1 }, func(uint32) uint32 { return 1 })
+	}
+	for i := len(s.now.Decisions) - 1; i >= 0 && !s.tired(); i-- {
+		if i >= len(s.now.Decisions) {
+			continue
+		}
+		id, high := s.now.Decisions[i].Identity, s.now.Decisions[i].Choice
+		for low := uint32(1); low < high; {
+			mid := (low + high) / 2
+			if s.rewrite(func(d *choice.Decision) bool { return d.Identity == id }, func(uint32) uint32 { return mid }) {
+				high = mid
+			} else {
+				low = mid + 1
+			}
+		}
+	}
+}
+
+// rewrite tries other choices for some decisions.
+func (s *shrinker) rewrite(which func(*choice.Decision) bool, to func(uint32) uint32) bool {
+	list, changed := slices.Clone(s.now.Decisions), false
+	for i := range list {
+		if which(&list[i]) {
+			list[i].Choice = to(list[i].Choice)
+			changed = true
+		}
+	}
+	return changed && s.try(s.now.Options, list)
+}

@@ -1,0 +1,148 @@
+package replay
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// failsIf is a play in which check agreement fires if cond holds, and promises-only-grow if it doesn't but
+// there are still many decisions.
+func failsIf(cond func(*Recording) bool) play {
+	return func(r *Recording, _ choice.Decider, _ uint64, _ bool) cluster.Result {
+		res := cluster.Result{Seed: r.Seed, Options: r.Options, Decisions: r.Decisions, Stats: cluster.Stats{Events: uint64(10 + len(r.Decisions))}}
+		switch {
+		case cond(r):
+			res.Failure = &cluster.Failure{Check: "agreement"}
+		case len(r.Decisions) > 20:
+			res.Failure = &cluster.Failure{Check: "promises-only-grow"}
+		}
+		return res
+	}
+}
+
+func has(r *Recording, id choice.Identity, least uint32) bool {
+	return slices.ContainsFunc(r.Decisions, func(d choice.Decision) bool { return d.Identity == id && d.Choice >= least })
+}
+
+// noise is a recording of many decisions.
+func noise() Recording {
+	rec := Recording{Seed: 3, Options: config.Swarm(3), Check: "agreement"}
+	dice := choice.NamedStream(1, "noise")
+	for n := range uint32(400) {
+		rec.Decisions = append(rec.Decisions, choice.Decision{Identity: choice.Identity{Kind: choice.DecisionKind(1 + dice.Below(int(choice.DecisionEnd)-1)), A: uint8(dice.Below(3)), N: n},
+			Choice: uint32(1 + dice.Below(60)), Asked: int64(n) * 10_000_000})
+	}
+	return rec
+}
+
+// What matters is found among what doesn't, as small as it may be, under options
+// without faults; nothing else is left.
+func TestShrinkFindsWhatMatters(t *testing.T) {
+	rec := noise()
+	rec.Options.Nodes, rec.Options.Clients, rec.Options.FIFO = 5, 4, false
+	a, b := rec.Decisions[17].Identity, rec.Decisions[303].Identity
+	rec.Decisions[17].Choice, rec.Decisions[303].Choice = 50, 50
+	together := func(r *Recording) bool {
+		return has(r, a, 9) && has(r, b, 1) && r.Options.Nodes >= 3 && r.Options.Clients >= 1 && r.Options.Leases >= 2
+	}
+	s, err := shrink(rec, Budget{}, failsIf(together))
+	require.NoError(t, err)
+	require.True(t, s.Minimal)
+	require.Equal(t, "agreement", s.Check)
+	require.ElementsMatch(t, []choice.Decision{{Identity: a, Choice: 9}, {Identity: b, Choice: 1}}, undated(s.Decisions))
+	require.Equal(t, []int{3, 1, 2}, []int{s.Options.Nodes, s.Options.Clients, s.Options.Leases})
+	require.True(t, s.Options.FIFO)
+	require.Zero(t, s.Options.Faults)
+	require.Equal(t, 400, s.Before.Decisions)
+
+	bounded, err := shrink(rec, Budget{Runs: 40}, failsIf(together))
+	require.NoError(t, err)
+	require.Equal(t, 40, bounded.Runs)
+	require.False(t, bounded.Minimal)
+	require.Less(t, bounded.After.Decisions, 400, "the best so far is kept")
+
+	_, err = shrink(rec, Budget{}, failsIf(func(*Recording) bool { return false }))
+	require.ErrorContains(t, err, "fails of promises-only-grow instead of agreement")
+}
+
+// Losses one by one become a cut, where a cut does as well.
+func TestShrinkSaysLossesAsCuts(t *testing.T) {
+	rec := Recording{Options: config.Calm(), Check: "agreement"}
+	for n := range uint32(20) {
+		kind := []choice.DecisionKind{choice.DecideLose, choice.DecideBurstLose, choice.DecideLoseKind}[n%3]
+		rec.Decisions = append(rec.Decisions, choice.Decision{Identity: choice.Identity{Kind: kind, A: 1, B: 2, Msg: core.KindAccept, N: n + 1}, Choice: 1, Asked: 1_200_000_000 + int64(n)*50_000_000})
+	}
+	losses := func(r *Recording) (n int) {
+		for i := range r.Decisions {
+			if lost(&r.Decisions[i]) {
+				n++
+			}
+		}
+		return n
+	}
+	cut := choice.Identity{Kind: choice.DecideFault, A: uint8(config.FaultLink), N: 2} // from 1 s on
+	long := cut
+	long.Kind = choice.DecideFaultFor
+	fails := func(r *Recording) bool {
+		return r.Options.Nodes == 3 && (losses(r) == 20 || has(r, cut, 1) && has(r, long, 9) && r.Options.Faults.Has(config.FaultLink))
+	}
+	s, err := shrink(rec, Budget{}, failsIf(fails))
+	require.NoError(t, err)
+	require.ElementsMatch(t, []choice.Decision{{Identity: cut, Choice: 1}, {Identity: long, Choice: 9}}, undated(s.Decisions))
+
+	// Where only the messages will do, they are said plainly.
+	s, err = shrink(rec, Budget{}, failsIf(func(r *Recording) bool { return losses(r) == 20 }))
+	require.NoError(t, err)
+	require.Equal(t, 20, len(s.Decisions))
+	for _, d := range s.Decisions {
+		require.Equal(t, choice.DecideLose, d.Kind)
+	}
+}
+
+// Where nothing can be taken out, a fresh run of the same kind may do: it is drawn
+// without clients first, and goes on to be shrunk itself.
+func TestShrinkDrawsAFreshRun(t *testing.T) {
+	rec := noise()
+	rec.Options.Clients = 3
+	draws := 0
+	brittle := failsIf(func(r *Recording) bool {
+		return len(r.Decisions) == 400 || len(r.Decisions) < 20 && len(r.Decisions) > 2
+	})
+	s, err := shrink(rec, Budget{}, func(r *Recording, d choice.Decider, limit uint64, judged bool) cluster.Result {
+		if _, drawn := d.(*choice.Random); drawn {
+			if draws++; draws < 7 {
+				return cluster.Result{}
+			}
+			require.Zero(t, r.Options.Clients)
+			fresh := *r
+			fresh.Decisions = rec.Decisions[:15]
+			r = &fresh
+		}
+		return brittle(r, d, limit, judged)
+	})
+	require.NoError(t, err)
+	require.Equal(t, 7, draws)
+	require.Equal(t, 3, len(s.Decisions))
+	require.True(t, s.Minimal)
+}
+
+func TestFailuresAreAlike(t *testing.T) {
+	for _, c := range []struct {
+		a, b cluster.Failure
+		want bool
+	}{
+		{cluster.Failure{Check: "agreement", Text: "a"}, cluster.Failure{Check: "agreement", Text: "b"}, true},
+		{cluster.Failure{Check: "agreement"}, cluster.Failure{Check: "promises-only-grow"}, false},
+		{cluster.Failure{Check: "no-panic", Text: "index 3 out of 2\nstack"}, cluster.Failure{Check: "no-panic", Text: "index 7 out of 5\nother"}, true},
+		{cluster.Failure{Check: "no-panic", Text: "index 3 out of 2"}, cluster.Failure{Check: "no-panic", Text: "a nil pointer"}, false},
+	} {
+		require.Equal(t, c.want, alike(&c.a, &c.b), "%v %v", c.a, c.b)
+	}
+}

@@ -1,0 +1,182 @@
+package scenario
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// missedUpdates is how many updates the absent node misses.
+const missedUpdates = 100_000
+
+func playLongAbsence(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	away := s.Others(m)[0]
+	away.DieAs("for long", false)
+	acked, sent := 0, 0
+	var next func(*cluster.Request)
+	next = func(r *cluster.Request) {
+		if r.Outcome == cluster.Success {
+			acked++
+		}
+		if sent < missedUpdates && s.Serving() != nil {
+			sent++
+			s.Write(s.Serving(), next)
+		}
+	}
+	for range 40 {
+		sent++
+		s.Write(m, next)
+	}
+	s.Until("100,000 updates", 3000, func() bool { return acked >= missedUpdates })
+	missed := s.Truth.Ghost.Prefix - s.Truth.Applies.Last[away.Seat]
+	wr := s.Writer(1, 0)
+	s.Wait(1)
+	before := len(wr.Acked)
+	back := s.Now
+	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: away.Id()})
+	s.Until("the node has caught up", 200, func() bool { return away.Up && away.Machine.Applied()+2 >= m.Machine.Applied() })
+	took, during := s.Now-back, len(wr.Acked)-before
+	s.Wait(2)
+	if after := len(wr.Acked) - before; after == 0 {
+		s.Wrong("nothing was committed meanwhile")
+	}
+	wr.Stopped = true
+	s.Converge()
+	return fmt.Sprintf("updates=%d instances=%d caught_up_in=%s commits_meanwhile=%d", acked, missed, cluster.Stamp(took), during)
+}
+
+func playWipedVoter(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	wr := s.Writer(1, 0)
+	s.Wait(5)
+	n := s.Others(m)[0]
+	s.Lose(n)
+	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: n.Id()})
+	s.Wait(8) // all of this is over before it is readmitted
+	if !s.OK() {
+		return ""
+	}
+	st := s.Status(n)
+	if st.Voter || st.Role != core.RoleLearner || st.Waiting == "" {
+		s.Wrong("the wiped node says: voter=%t role=%v %q", st.Voter, st.Role, st.Waiting)
+	}
+	before := len(wr.Acked)
+	s.Wait(5)
+	if len(wr.Acked) == before {
+		s.Wrong("the other two commit nothing")
+	}
+	// With the other voter gone, the wiped one must not make up the majority.
+	wr.Stopped = true
+	s.Wait(2)
+	other := s.Others(m, n)[0]
+	other.DieAs("", false)
+	w := s.Write(m, nil)
+	s.Wait(40)
+	if w.Outcome == cluster.Success || s.Serving() != nil {
+		s.Wrong("a wiped node's vote counted")
+	}
+	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: other.Id()})
+	s.Converge()
+	return fmt.Sprintf("voter=%t commits=%d", st.Voter, len(wr.Acked))
+}
+
+func playFirstBoot(s *sim.Stage) string {
+	for _, n := range s.Nodes[:2] {
+		s.Push(cluster.Event{At: 0, Kind: cluster.EvStart, Node: n.Id()})
+	}
+	s.Wait(50)
+	if !s.OK() {
+		return ""
+	}
+	said := s.Status(s.Nodes[0]).Waiting
+	if !strings.Contains(said, "n2") {
+		s.Wrong("n0 says %q, which does not name n2", said)
+	}
+	if s.Stats.Elections > 0 || s.Nodes[0].Ledger.Genesis != nil {
+		s.Wrong("the cluster began without n2")
+	}
+	came := s.Now
+	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: 2})
+	s.Master(40)
+	took := s.Now - came
+	s.Converge()
+	return fmt.Sprintf("waiting=%q started_after=%s", said, cluster.Stamp(took))
+}
+
+// playLostAtBoot: n2 said that it is blank, and lost its disk before the genesis
+// that names that disk reached it.
+func playLostAtBoot(s *sim.Stage) string {
+	s.Net.Drop = func(_, to core.Seat, msg core.Message) bool {
+		m, ok := msg.(*core.Identity)
+		return ok && to == 2 && m.Genesis != nil
+	}
+	s.StartAll()
+	if !s.Until("a genesis that n2 does not get", 20, func() bool { return s.Nodes[0].Ledger.Genesis != nil && s.Nodes[1].Ledger.Genesis != nil }) {
+		return ""
+	}
+	s.Lose(s.Nodes[2])
+	s.Net.Drop = nil
+	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: 2})
+	s.Wait(60)
+	if !s.OK() {
+		return ""
+	}
+	said := s.Status(s.Nodes[0]).Waiting
+	if s.Stats.Elections > 0 || !strings.Contains(said, "n2") {
+		s.Wrong("%d elections; n0 says %q", s.Stats.Elections, said)
+	}
+	s.Script.Config = func(n *cluster.Node, c *replica.Config) {
+		if n.Seat == 0 {
+			c.Core.BootstrapWithout = []string{"n2"}
+		}
+	}
+	s.Restart(s.Nodes[0])
+	told := s.Now
+	s.Master(60)
+	took := s.Now - told
+	s.Converge()
+	return fmt.Sprintf("waiting=%q started_after=%s", said, cluster.Stamp(took))
+}
+
+// playUneven: the node with the longest period leads and is cut off; those with
+// shorter ones must wait for as long as it believes in its lease.
+func playUneven(s *sim.Stage) string {
+	if s.Boot() == nil {
+		return ""
+	}
+	long := s.Nodes[2]
+	for _, n := range s.Nodes {
+		if n.Period() > long.Period() {
+			long = n
+		}
+	}
+	for tries := 0; s.OK() && s.Serving() != long; tries++ {
+		if tries == 30 {
+			s.Wrong("n%d never leads", long.Seat)
+		}
+		if n := s.Serving(); n != nil {
+			s.Give(n, cluster.HandOver(config.NodeName(long.Seat)), nil)
+		}
+		s.Wait(10)
+		s.Until("a master", 80, func() bool { return s.Serving() != nil })
+	}
+	s.Wait(10)
+	s.CutOff(long)
+	cutAt := s.Now
+	s.Until("another master", 120, func() bool { n := s.Serving(); return n != nil && n != long })
+	took := s.Now - cutAt
+	s.Converge()
+	return fmt.Sprintf("longest=%v new_master_after=%s", long.Period(), cluster.Stamp(took))
+}

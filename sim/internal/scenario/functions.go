@@ -1,0 +1,106 @@
+package scenario
+
+import (
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// functionScenarios are about builds that differ in their user functions.
+func functionScenarios() []Scenario {
+	return []Scenario{
+		{Name: "function-rolled-in", About: "node after node gets a build with one function more: calls, in sequences too, are refused until the last has it",
+			Bug: "call-unchecked", play: playFunctionRolledIn},
+		{Name: "function-new-master", About: "a new master has yet to hear from a voter that lacks a function: it lets no call in meanwhile",
+			Bug: "unheard-is-absent", play: playFunctionNewMaster},
+		{Name: "function-missed", About: "a node that was away meets a call of a function that it lacks: it stops, and goes on with a build that has it",
+			Bug: "missing-function-skipped", play: playFunctionMissed},
+	}
+}
+
+const newFunction = "move"
+
+// call lets the master call newFunction, inside a sequence, and waits for the answer.
+func call(s *sim.Stage) *cluster.Request {
+	m := s.Master(40)
+	if m == nil {
+		return &cluster.Request{}
+	}
+	move := command.UserFunction{Name: newFunction, Arg: command.Some([]byte("from to"))}
+	r := s.Update(m, command.Sequence{Updates: []command.Update{command.Set{Key: "from", Value: []byte("x")}, move}}, nil)
+	s.Until("the answer to a call", 10, func() bool { return r.Outcome != cluster.Pending })
+	return r
+}
+
+// wantCall makes a call, which must have this outcome.
+func wantCall(s *sim.Stage, executed bool, when string) {
+	if r := call(s); executed && r.Outcome != cluster.Success || !executed && r.Outcome != cluster.NothingHappened {
+		s.Wrong("%s a call has outcome %d %q; it should be executed: %t", when, r.Outcome, r.Refused, executed)
+	}
+}
+
+func playFunctionRolledIn(s *sim.Stage) string {
+	for _, n := range s.Nodes {
+		n.LacksFunction = newFunction
+	}
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	for k, n := range append([]*cluster.Node{m}, s.Others(m)...) {
+		wantCall(s, false, fmt.Sprintf("while %d nodes have the function", k))
+		n.LacksFunction = ""
+		s.Restart(n)
+		s.Wait(30)
+	}
+	wantCall(s, true, "when all have the function")
+	s.Converge()
+	return "refused=3 executed=1"
+}
+
+func playFunctionNewMaster(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	next, lacking := s.Others(m)[0], s.Others(m)[1]
+	lacking.LacksFunction = newFunction
+	s.Restart(lacking)
+	s.Wait(30)
+	s.Net.Drop = func(from, to core.Seat, _ core.Message) bool { return from == lacking.Seat && to == next.Seat }
+	s.Give(m, cluster.HandOver(config.NodeName(next.Seat)), nil)
+	s.Until("the next master", 10, func() bool { return s.Serving() == next })
+	s.Wait(5)
+	wantCall(s, false, "before the voter is heard")
+	s.Net.Drop = nil
+	s.Wait(10)
+	wantCall(s, false, "after the voter is heard")
+	s.Converge()
+	return "refused=2"
+}
+
+func playFunctionMissed(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	away := s.Others(m)[0]
+	away.LacksFunction = newFunction
+	s.Restart(away)
+	s.Wait(10)
+	s.Crash(away)
+	wantCall(s, false, "just after the node went down")
+	s.Wait(25)
+	r := call(s)
+	s.ComeBack(away)
+	s.Until("the node stops", 40, func() bool { return away.Missed != nil })
+	if s.OK() && *away.Missed != (core.MissingFunctionError{Function: newFunction, Instance: r.Instance}) {
+		s.Wrong("the call is in instance %d, and the node says: %v", r.Instance, away.Missed)
+	}
+	s.Converge()
+	return fmt.Sprintf("stopped_at=%d", r.Instance)
+}

@@ -1,0 +1,182 @@
+package scenario
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/tlog"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// siteScenarios are about datacentres: n0 and n2 stand in dc0, n1 in dc1, and n0 is
+// the master.
+func siteScenarios() []Scenario {
+	sites := func(o *config.Options) {
+		o.Datacentres, o.Rule = 2, core.RuleLocality.String()
+		o.Masters = o.Masters.With(0)
+	}
+	return []Scenario{
+		{Name: "locality", About: "an update waits for a voter of every datacentre, and none is acknowledged while one is cut off",
+			Bug: "locality-ignored", play: playLocality, opts: sites},
+		{Name: "prove", About: "a datacentre is lost with its disks: the other one's hold everything that was acknowledged",
+			Bug: "locality-ignored", play: playProve, opts: sites},
+		{Name: "waive", About: "a lost datacentre is waived by an operator, which later masters know, and taken back in when it returns",
+			Bug: "setting-forgotten", play: playWaive, opts: func(o *config.Options) { o.Nodes, o.Datacentres, o.Rule = 5, 3, core.RuleLocality.String() }},
+	}
+}
+
+func playLocality(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	const far = 20_000_000 // one way, ns
+	s.Net.Extra[0][1], s.Net.Extra[1][0] = far, far
+	quickest := cluster.Never
+	for range 10 {
+		sent := s.Now
+		s.Write(m, func(*cluster.Request) { quickest = min(quickest, s.Now-sent) })
+		s.Wait(2)
+	}
+	if quickest < 2*far {
+		s.Wrong("an update was acknowledged after %s, the other datacentre is %s away", cluster.Stamp(quickest), cluster.Stamp(2*far))
+	}
+	s.Net.Extra = [config.MaxNodes][config.MaxNodes]int64{}
+	c := s.CutOff(s.Nodes[1])
+	acked := 0
+	wr := s.Writer(1, 0)
+	s.Wait(80)
+	if acked = len(wr.Acked); acked > 0 {
+		s.Wrong("%d updates were acknowledged without the other datacentre", acked)
+	}
+	s.Net.End(c)
+	s.Until("updates again", 60, func() bool { return len(wr.Acked) > 10 })
+	wr.Stopped = true
+	s.Converge()
+	return fmt.Sprintf("quickest=%s acked_with_site_cut=%d commits=%d", cluster.Stamp(quickest), acked, len(wr.Acked))
+}
+
+// playProve: what n1's disk alone says after the rest is gone. Its links are slow
+// now and then, so that a majority without it could have gone on.
+func playProve(s *sim.Stage) string {
+	if s.Boot() == nil {
+		return ""
+	}
+	wr := s.Writer(3, 0)
+	for k := range int64(10) {
+		s.Net.Extra[0][1] = k % 3 * 30_000_000
+		s.Wait(2)
+	}
+	for _, n := range []*cluster.Node{s.Nodes[0], s.Nodes[2]} {
+		s.Crash(n)
+		n.ReplaceDisk()
+		n.Gone = true
+	}
+	s.Crash(s.Nodes[1])
+	if !s.OK() {
+		return ""
+	}
+	view, err := proven(s.Nodes[1])
+	if err != nil {
+		s.Wrong("the disk that is left can't be read: %v", err)
+		return ""
+	}
+	missing := 0
+	for _, key := range wr.Acked {
+		if found, err := view.Exists(key); !found || err != nil {
+			missing++
+		}
+	}
+	if missing > 0 {
+		s.Wrong("%d of %d acknowledged updates are missing", missing, len(wr.Acked))
+	}
+	return fmt.Sprintf("acked=%d proven=%d missing=%d", len(wr.Acked), len(wr.Acked)-missing, missing)
+}
+
+// proven returns the state that a node's disk proves: everything chosen that it
+// knows of, and all that it accepted above. Nothing else can have been
+// acknowledged, if its vote was needed.
+func proven(n *cluster.Node) (*kvstore.View, error) {
+	d := n.Disk.Clone()
+	d.PowerLoss(simdisk.LoseAll)
+	dice := choice.NamedStream(n.W.Seed, "prove")
+	log, opened, err := tlog.Open(d, tlog.Options{Dir: cluster.LogDir, ClusterID: oracle.ClusterID, Node: config.NodeName(n.Seat), Rand: dice.Fill})
+	if err != nil {
+		return nil, err
+	}
+	defer log.Close()
+	store := kvstore.New(kvstore.Options{})
+	for store.Applied() < opened.Last {
+		read := log.NextRead(store.Applied()+1, opened.Last, 1<<20)
+		read.Run()
+		entries, err := log.FinishRead(read)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range entries {
+			if _, err := store.Apply(e.Instance, e.Value, false); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return store.View().(*kvstore.View), nil
+}
+
+// playWaive loses n2, the only one in dc2, and then each master that knows of the
+// waiver.
+func playWaive(s *sim.Stage) string {
+	if s.Boot() == nil {
+		return ""
+	}
+	wr, lost := s.Writer(1, 0), s.Nodes[2]
+	wr.Looks = 40
+	s.Wait(10)
+	s.Crash(lost)
+	s.Wait(40)
+	before, start := len(wr.Acked), s.Now
+	if !s.Order("waive dc2", cluster.Waive("dc2", true), 80) {
+		return ""
+	}
+	took := s.Now - start
+	s.Until("updates without dc2", 60, func() bool { return len(wr.Acked) > before+20 })
+	for range 3 {
+		m := s.Master(80)
+		if m == nil {
+			return ""
+		}
+		before = len(wr.Acked)
+		s.Crash(m)
+		s.Until("updates by the next master", 80, func() bool { return len(wr.Acked) > before+20 })
+		s.ComeBack(m)
+		s.Wait(10)
+	}
+	s.ComeBack(lost)
+	s.Wait(20)
+	if !s.Order("restore dc2", cluster.Waive("dc2", false), 80) {
+		return ""
+	}
+	s.Wait(10)
+	s.Crash(lost)
+	s.Wait(2)
+	before = len(wr.Acked)
+	s.Until("a master that says what updates wait for", 40, func() bool {
+		return slices.ContainsFunc(s.Nodes, func(n *cluster.Node) bool { return n.Up && strings.Contains(s.Status(n).Waiting, "datacentre dc2") })
+	})
+	s.Wait(60)
+	if len(wr.Acked) > before {
+		s.Wrong("%d updates were acknowledged without dc2, which counts again", len(wr.Acked)-before)
+	}
+	s.ComeBack(lost)
+	s.Until("updates with dc2", 80, func() bool { return len(wr.Acked) > before+20 })
+	wr.Stopped = true
+	s.Converge()
+	return fmt.Sprintf("waived_after=%s commits=%d", cluster.Stamp(took), len(wr.Acked))
+}

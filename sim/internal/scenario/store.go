@@ -1,0 +1,289 @@
+package scenario
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// storeScenarios are about checkpoints, the log behind them, and nodes that need
+// what is gone, or have no room.
+func storeScenarios() []Scenario {
+	short := func(o *config.Options) {
+		o.MaxEntries, o.FreezeEntries, o.Retain, o.Hold, o.Chunk, o.Compress = 8, 20, 0, 1, 2000, true
+	}
+	return []Scenario{
+		{Name: "collapse", About: "the log stays short under load, an operator's collapse shortens it further, and restarts replay only what no checkpoint has",
+			Bug: "collapse-too-far", play: playCollapse, opts: short},
+		{Name: "snapshot", About: "a node away past the collapse point comes back by snapshot, though it dies at every operation on the way",
+			Bug: "snapshot-mislabelled", play: playSnapshot, opts: short},
+		{Name: "short-frames", About: "a master's short messages pass, its snapshot never comes: the others don't wait for it, and one of them leads",
+			Bug: "all-await-snapshots", play: playShortFrames, opts: func(o *config.Options) {
+				o.MaxEntries, o.FreezeEntries, o.Retain, o.Hold = 2, 2, 0, 1
+			}},
+		{Name: "disk-full", About: "a cluster whose disks are full takes deletes only, and goes on by itself when there is room",
+			Bug: "full-disk-stops", play: playDiskFull, opts: short},
+		{Name: "small-disk", About: "on small disks the log that nobody needs goes, whatever its retention, before an update is refused; a node that was away comes back by snapshot",
+			Bug: "retention-before-room", play: playSmallDisk, opts: func(o *config.Options) {
+				o.Segment, o.MaxEntries, o.FreezeEntries, o.Retain, o.Reserve, o.Period = 64<<10, 0, 0, 1<<30, 128<<10, 1000
+			}},
+		{Name: "divergence", About: "a node whose store has diverged is found by its digest, serves nothing, keeps the evidence and gets a snapshot",
+			Bug: "marks-not-compared", play: playDivergence, opts: short},
+		{Name: "read-only", About: "a read-only node refuses every update and answers reads",
+			Bug: "read-only-ignored", play: playReadOnly, opts: func(o *config.Options) { o.Nodes = 1 }},
+	}
+}
+
+func playCollapse(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	wr, most := s.Writer(1, 0), 0
+	for range 150 { // at each of these instants a power loss would find no gap
+		if s.Wait(1); !s.OK() {
+			return ""
+		}
+		for _, n := range s.Nodes {
+			s.Report(sim.Recovers(n))
+			most = max(most, s.Status(n).Log.Segments)
+		}
+	}
+	wr.Stopped = true
+	s.Wait(5)
+	if most > 20 {
+		s.Wrong("a node keeps %d segments", most)
+	}
+	collapsed := 0
+	for _, n := range s.Nodes {
+		s.Give(n, cluster.Collapse(1), func(r *cluster.Request) {
+			if r.Outcome == cluster.Success {
+				collapsed++
+			}
+		})
+	}
+	s.Until("all nodes have collapsed", 100, func() bool { return collapsed == len(s.Nodes) })
+	left := 0
+	for _, n := range s.Nodes {
+		if s.OK() {
+			left = max(left, s.Status(n).Log.Segments)
+		}
+	}
+	if left > 2 {
+		s.Wrong("a node keeps %d segments after a collapse to one", left)
+	}
+	s.Busy(50)
+	replayed := core.Instance(0)
+	for _, n := range s.Nodes {
+		s.Restart(n)
+		s.Until("the node is back", 10, func() bool { return n.Up })
+		if !s.OK() {
+			return ""
+		}
+		st := s.Status(n)
+		replayed = max(replayed, st.ReplayThrough-min(st.ReplayFrom, st.ReplayThrough))
+		if st.Rebuilding {
+			s.Wrong("n%d lacks log behind its checkpoint", n.Seat)
+		}
+	}
+	s.Converge()
+	return fmt.Sprintf("segments=%d after_collapse=%d instances=%d replayed=%d", most, left, s.Truth.Ghost.Prefix, replayed)
+}
+
+// playSnapshot: the node misses more than the others keep, and when it is back it
+// dies at every operation of its start and of installing, each time one later.
+func playSnapshot(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	away := s.Others(m)[0]
+	s.Busy(60)
+	s.LeaveBehind(away)
+	last := s.Truth.Applies.Last[away.Seat]
+	missed := s.Truth.Ghost.Prefix - last
+	interrupted := 0
+	wr := s.Writer(1, 0)
+	s.Script.Starts = func(n *cluster.Node) {
+		if n == away {
+			n.Disk.FailAfter(interrupted)
+		}
+	}
+	s.Script.Died = func(n *cluster.Node) {
+		interrupted++
+		n.Deaths++
+		n.DieAs("at an operation", interrupted%2 == 0)
+		s.ComeBack(n)
+	}
+	s.ComeBack(away)
+	// A process may put the snapshot in place and die before it hears of that: the next process finds it.
+	s.Until("a snapshot is installed", 1000, func() bool { return away.Up && away.Replica != nil && s.Status(away).Log.Base > last+1 })
+	s.Script.Starts, s.Script.Died = nil, nil
+	if away.Up {
+		away.Disk.FailAfter(-1)
+	}
+	s.Until("the node has caught up", 100, func() bool {
+		return away.Up && away.Replica != nil && s.Status(away).Commit+5 >= s.Truth.Ghost.Prefix
+	})
+	wr.Stopped = true
+	s.LeaveBehind(away)
+	before := s.Stats.Snapshots
+	s.ComeBack(away)
+	s.Until("a snapshot is installed without interruption", 100, func() bool { return s.Stats.Snapshots > before })
+	s.Converge()
+	return fmt.Sprintf("missed=%d interrupted=%d commits_meanwhile=%d", missed, interrupted, len(wr.Acked))
+}
+
+// playDiskFull: first all disks are nearly full, then full, while updates come; then
+// there is room again.
+func playDiskFull(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	s.Busy(50)
+	room := func(left int64) (lives uint32) {
+		for _, n := range s.Nodes {
+			n.Disk.SetCapacity(0)
+			if left > 0 {
+				n.Disk.SetCapacity(n.Disk.Used() + left)
+			}
+			lives += n.Life
+		}
+		return lives
+	}
+	lives := room(32 << 20) // less than a segment
+	wr := s.Writer(2, 0)
+	s.Until("updates are refused", 100, func() bool { return wr.Full > 10 })
+	acked, deleted := len(wr.Acked), 0
+	remove := func() {
+		if n := s.Serving(); n != nil {
+			key := fmt.Sprintf("w%06d", 1+deleted)
+			s.Update(n, command.Delete{Key: key}, func(r *cluster.Request) {
+				if r.Outcome == cluster.Success {
+					deleted++
+				}
+			})
+		}
+	}
+	remove()
+	s.Until("a delete passes", 20, func() bool { return deleted == 1 })
+	s.Wait(10) // for the files of the log that are on their way out: each would make room
+	room(1)
+	for range 10 {
+		remove()
+		s.Wait(5)
+	}
+	if s.OK() && deleted > 3 {
+		s.Wrong("%d deletes went to disks that have no room at all", deleted)
+	}
+	room(0)
+	s.Until("updates again", 150, func() bool { return len(wr.Acked) > acked+50 })
+	if room(0) != lives {
+		s.Wrong("a process had to be started again")
+	}
+	wr.Stopped = true
+	s.Converge()
+	return fmt.Sprintf("refused=%d deleted=%d acked_before=%d after=%d", wr.Full, deleted, acked, len(wr.Acked)-acked)
+}
+
+// playSmallDisk: each disk has room for some hundred updates' worth of log, and the
+// configuration wants all of that to stay.
+func playSmallDisk(s *sim.Stage) string {
+	const room = 4 << 20
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	for _, n := range s.Nodes {
+		n.Disk.SetCapacity(n.Disk.Used() + room)
+	}
+	away := s.Others(m)[0]
+	s.Crash(away)
+	wr := s.Writer(1, 0)
+	s.Until("three times as many updates as there is room for", 2000, func() bool { return len(wr.Acked) > 3*room/cluster.PageSize })
+	if wr.Full > 0 {
+		s.Wrong("%d updates were refused for want of room", wr.Full)
+	}
+	before := s.Stats.Snapshots
+	s.ComeBack(away)
+	s.Until("the node that was away gets a snapshot", 100, func() bool { return s.Stats.Snapshots > before })
+	wr.Stopped = true
+	s.Converge()
+	return fmt.Sprintf("acked=%d refused=%d log_segments=%d", len(wr.Acked), wr.Full, s.Status(m).Log.Segments)
+}
+
+// playDivergence makes one follower's store diverge by one update.
+func playDivergence(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	s.Busy(30)
+	odd := s.Others(m)[0]
+	odd.Strays = true
+	wr := s.Writer(1, 0)
+	s.Until("the store diverges", 10, func() bool { return odd.Astray })
+	before, since := s.Stats.Snapshots, s.Now
+	s.Until("it is found and rebuilt", 200, func() bool { return s.Stats.Snapshots > before && !odd.Astray })
+	took := s.Now - since
+	wr.Stopped = true
+	if !s.OK() {
+		return ""
+	}
+	compared := uint64(0)
+	for _, n := range s.Nodes {
+		compared += s.Status(n).Protocol.DigestsCompared
+	}
+	evidence := ""
+	names, err := odd.Disk.List(".")
+	for _, name := range names {
+		if strings.HasPrefix(name, cluster.StorePath+".diverged") {
+			evidence = name
+		}
+	}
+	if err != nil || evidence == "" || compared == 0 {
+		s.Wrong("digests compared %d, evidence %q in %v: %v", compared, evidence, names, err)
+	}
+	s.Converge()
+	return fmt.Sprintf("digests_compared=%d evidence=%s found_and_rebuilt_in=%s", compared, evidence, cluster.Stamp(took))
+}
+
+// playReadOnly: the one node of a cluster gets its data, and is then started
+// read-only.
+func playReadOnly(s *sim.Stage) string {
+	n := s.Boot()
+	if n == nil {
+		return ""
+	}
+	s.Busy(20)
+	s.Script.Config = func(_ *cluster.Node, c *replica.Config) { c.ReadOnly = true }
+	s.Restart(n)
+	s.Until("it is back", 10, func() bool { return n.Up })
+	s.Wait(30)
+	refused := 0
+	for range 5 {
+		s.Write(n, func(r *cluster.Request) {
+			if r.Outcome == cluster.NothingHappened {
+				refused++
+			}
+		})
+	}
+	applied := s.Status(n).Applied
+	s.Wait(10)
+	if s.OK() && (refused != 5 || s.Status(n).Applied != applied) {
+		s.Wrong("%d of 5 updates were refused, %d instances applied since", refused, s.Status(n).Applied-applied)
+	}
+	r := s.Read(n, "w000001", nil)
+	s.Wait(5)
+	if s.OK() && (r.Outcome != cluster.Success || string(r.Reply.Value) != "w000001") {
+		s.Wrong("a read has outcome %d and gives %q", r.Outcome, r.Reply.Value)
+	}
+	return fmt.Sprintf("refused=%d of=5 read=%q", refused, r.Reply.Value)
+}

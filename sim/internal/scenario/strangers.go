@@ -1,0 +1,71 @@
+package scenario
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// strangerScenarios are about messages of somebody who is no node of the cluster.
+func strangerScenarios() []Scenario {
+	return []Scenario{
+		{Name: "last-ballot", About: "a dead voter's name speaks in the last ballot there is, to both others: they go on, and so does the voter when it is back",
+			Bug: "ballots-unbounded", play: playLastBallot},
+		{Name: "forged-genesis", About: "a stranger tells a blank node that its cluster began without it: the cluster begins with it all the same",
+			Bug: "genesis-of-anybody", play: playForgedGenesis},
+	}
+}
+
+func playLastBallot(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	wr := s.Writer(1, 0)
+	s.Wait(5)
+	dead := s.Others(m)[1] // the highest member: the others have no ballot above its last one
+	dead.DieAs("", false)
+	last := core.Ballot{Round: math.MaxUint64, Member: core.MemberID(dead.Seat) + 1}
+	for _, n := range s.Others(dead) {
+		s.Tell(dead, n, &core.Accept{B: last, First: 1, From: 1})
+		s.Tell(dead, n, &core.Release{B: last})
+		s.Tell(dead, n, &core.Nack{Reason: core.RefusedPromised, Promised: last})
+	}
+	s.Wait(10)
+	before := len(wr.Acked)
+	s.Wait(10)
+	if s.OK() && len(wr.Acked) == before {
+		s.Wrong("nothing is chosen any more; n%d promised %v", m.Seat, s.Status(m).Promised)
+	}
+	wr.Stopped = true
+	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: dead.Id()})
+	s.Converge()
+	return fmt.Sprintf("commits=%d promised=%v", len(wr.Acked), s.Status(m).Promised)
+}
+
+func playForgedGenesis(s *sim.Stage) string {
+	first := s.Nodes[0]
+	s.Push(cluster.Event{At: 0, Kind: cluster.EvStart, Node: first.Id()})
+	s.Wait(1)
+	if !s.OK() {
+		return ""
+	}
+	var cfg core.Config
+	s.Opts.Roles(&cfg)
+	forged := &core.Genesis{ClusterID: oracle.ClusterID, Cluster: core.Incarnation{66}, Alpha: core.DefaultAlpha}
+	for seat, c := range cfg.Seats {
+		forged.Voters = append(forged.Voters, core.Voter{Name: c.Name, Seat: core.Seat(seat), Member: core.MemberID(seat) + 1, Incarnation: core.Incarnation{66, byte(seat)}})
+	}
+	first.Enqueue(cluster.Input{Kind: cluster.InMessage, Env: core.Envelope{From: 1, To: 0, FromInc: forged.Voters[1].Incarnation, Msg: &core.Identity{Genesis: forged}}})
+	s.Wait(1)
+	for _, n := range s.Others(first) {
+		s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: n.Id()})
+	}
+	s.Master(40)
+	s.Converge()
+	return fmt.Sprintf("voter=%t", s.Status(first).Voter)
+}

@@ -1,0 +1,92 @@
+package timeline
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/workload"
+)
+
+// Held is a value that disks held at an instance in one ballot, at any time.
+type Held struct {
+	Instance uint64 `json:"instance"`
+	Ballot   string `json:"ballot"`
+	Value    string `json:"value"`
+	Nodes    []int  `json:"nodes"`
+	Chosen   bool   `json:"chosen"`
+}
+
+// Disputed lists what disks held at some instances, such as those that a failure speaks of.
+func (t *Timeline) Disputed(instances []core.Instance) []Held {
+	all := []Held{}
+	g := t.w.Truth.Ghost
+	for k, i := range instances {
+		if slices.Contains(instances[:k], i) || i == 0 || int(i) >= len(g.Slots) {
+			continue
+		}
+		s := &g.Slots[i]
+		for _, v := range s.Votes {
+			h := Held{Instance: uint64(i), Ballot: v.Ballot.String(), Value: slotWords(s, v.Digest), Nodes: []int{}, Chosen: s.Chosen && s.Digest == v.Digest}
+			for seat := range core.Seat(config.MaxNodes) {
+				if v.Seats.Has(seat) {
+					h.Nodes = append(h.Nodes, int(seat))
+				}
+			}
+			all = append(all, h)
+		}
+	}
+	return all
+}
+
+// clip cuts a long text.
+func clip(text string, n int) string {
+	if r := []rune(text); len(r) > n {
+		return string(r[:n]) + "…"
+	}
+	return text
+}
+
+// words says what a value is.
+func slotWords(s *oracle.Slot, digest uint64) string {
+	for k := range s.Values {
+		if s.Values[k].Digest == digest {
+			return valueWords(s.Values[k].Value)
+		}
+	}
+	return fmt.Sprintf("%x", digest)
+}
+
+func valueWords(v core.Value) string {
+	switch v.Kind() {
+	case core.KindBarrier:
+		b := oracle.ReadBallot(v[1:])
+		return fmt.Sprintf("the barrier of %v", b)
+	case core.KindCheckpoint:
+		return "a freeze point"
+	case core.KindVersion:
+		return fmt.Sprintf("version %d", v[1])
+	case core.KindLocality:
+		w, _ := v.Waiver()
+		return w.String()
+	}
+	updates, err := v.Updates()
+	if err != nil {
+		return err.Error()
+	}
+	var parts []string
+	for _, bytes := range updates {
+		u, err := command.Decode(bytes)
+		if err != nil {
+			parts = append(parts, err.Error())
+			continue
+		}
+		parts = append(parts, clip((&cluster.Request{Op: workload.Operation{Update: u}}).Words(), 120))
+	}
+	return clip(strings.Join(parts, "; "), 300)
+}

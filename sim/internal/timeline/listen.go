@@ -1,0 +1,88 @@
+package timeline
+
+import (
+	"bytes"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/frame"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
+	"github.com/openvstorage/arakoon-go/sim/internal/trace"
+)
+
+// What a timeline hears: lines of the trace, messages, frames that arrive.
+
+// Tell takes in an event of the trace.
+func (t *Timeline) Tell(e trace.Event) {
+	t.Entries = append(t.Entries, e)
+	if e.Kind == trace.Failure {
+		t.Look()
+		t.frozen = !t.w.GoesOn
+	}
+	if e.Ending == "" {
+		return
+	}
+	if lives := t.Lanes[e.Node].Lives; len(lives) > 0 && lives[len(lives)-1].End < 0 {
+		lives[len(lives)-1].Text = string(e.Ending)
+	}
+}
+
+// Message takes in what happens to a message.
+func (t *Timeline) Message(what string, env *core.Envelope) {
+	a := Arrow{From: int(env.From), To: int(env.To), Sent: t.w.Now, End: -1, Kind: oracle.MessageNames[env.Msg.Kind()], Text: oracle.Describe(env.Msg), Fate: what}
+	key := string(core.AppendEnvelope(nil, env))
+	switch what {
+	case "recv":
+		if k, ok := t.last[key]; ok {
+			t.Arrows[k].Fate = "heard"
+		}
+		return
+	case "send":
+		a.Fate = "flying"
+		t.sent[key] = append(t.sent[key], len(t.Arrows))
+	case "lose":
+		a.Fate = "lost"
+	case "drop":
+		a.Fate = "cut"
+	}
+	t.last[key] = len(t.Arrows)
+	t.Arrows = append(t.Arrows, a)
+}
+
+// Begins takes in an event that is about to happen. Of a frame that arrives, nobody
+// has heard yet.
+func (t *Timeline) Begins(e *cluster.Event) {
+	if e.Kind != cluster.EvDeliver || len(e.Packet.Frame) <= frame.HeaderSize {
+		return
+	}
+	r := frame.NewReader(bytes.NewReader(e.Packet.Frame), frame.MaxBody)
+	msgs, err := r.Next(e.Packet.Frame[frame.HeaderSize])
+	if err != nil {
+		return // damaged on its way
+	}
+	envs, err := frame.Envelopes(nil, msgs, core.Seat(e.From), core.Seat(e.Node))
+	if err != nil {
+		return
+	}
+	for i := range envs {
+		t.lands(string(core.AppendEnvelope(nil, &envs[i])), e.Packet.Mark == simnet.Replayed)
+	}
+}
+
+// lands ends the way of a message: of the one sent first, or of another copy.
+func (t *Timeline) lands(key string, copied bool) {
+	k, known := t.last[key]
+	switch flying := t.sent[key]; {
+	case !known:
+		return
+	case !copied && len(flying) > 0:
+		k, t.sent[key] = flying[0], flying[1:]
+	default:
+		t.Arrows = append(t.Arrows, t.Arrows[k])
+		k = len(t.Arrows) - 1
+		t.Arrows[k].Again = true
+	}
+	t.last[key] = k
+	t.Arrows[k].End, t.Arrows[k].Fate = t.w.Now, "unheard"
+}

@@ -1,0 +1,228 @@
+package timeline
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// What a timeline sees when it looks at nodes, links and clients after an event.
+
+// Look takes in what has changed by an event.
+func (t *Timeline) Look() {
+	w := t.w
+	if t.End = w.Now; t.frozen {
+		return
+	}
+	if !w.Healed {
+		t.Healed = -1
+	} else if t.Healed < 0 {
+		t.Healed = w.Now
+	}
+	for i, n := range w.Nodes {
+		t.lookAt(&t.Lanes[i], n)
+	}
+	t.lookAtLinks()
+	t.lookAtBudget()
+	for i, c := range w.Clients {
+		t.lookAtClient(i, c)
+	}
+	if p := uint64(w.Truth.Ghost.Prefix); len(t.Chosen) == 0 && p > 0 || len(t.Chosen) > 0 && p != t.Chosen[len(t.Chosen)-1].Instance {
+		t.Chosen = append(t.Chosen, Choice{w.Now, p})
+	}
+}
+
+func (t *Timeline) lookAt(l *Lane, n *cluster.Node) {
+	now := t.w.Now
+	l.Lives = during(l.Lives, n.Up && n.Replica != nil, now, 0, "")
+	l.Stops = during(l.Stops, n.Up && n.Paused > now, now, n.Paused, "")
+	trouble := ""
+	switch {
+	case n.NoRoom > now:
+		trouble = "full"
+	case n.Slow > now:
+		trouble = "slow"
+	}
+	l.Disk = during(l.Disk, trouble != "", now, max(n.NoRoom, n.Slow), trouble)
+	owed := ""
+	if len(n.Waiting) > 0 {
+		owed = n.Waiting[0].String()
+	}
+	l.Owes = during(l.Owes, owed != "", now, 0, owed)
+	until := leasedUntil(n)
+	l.Leases = during(l.Leases, until > now, now, until, "")
+	if s := tick(n, now); len(l.States) == 0 || l.States[len(l.States)-1].differs(s) {
+		l.States = append(l.States, s)
+	}
+}
+
+// during begins, carries on or ends a span, which would end by itself at until.
+func during(spans []Span, on bool, now, until int64, text string) []Span {
+	last := len(spans) - 1
+	open := last >= 0 && spans[last].End < 0
+	switch {
+	case on && !open:
+		return append(spans, Span{Begin: now, End: -1, Text: text, Until: until})
+	case on:
+		spans[last].Until = until
+	case open:
+		if spans[last].End = now; spans[last].Until > 0 {
+			spans[last].End = min(now, spans[last].Until)
+		}
+	}
+	return spans
+}
+
+// leasedUntil returns until which true time the node would serve reads, if its clock
+// kept its rate; 0 if it doesn't now.
+func leasedUntil(n *cluster.Node) int64 {
+	if !n.Up || n.Replica == nil || !n.Replica.Reads().Leased(n.ClockFn) {
+		return 0
+	}
+	low, high := n.Clk.At(n.W.Now), core.Never // leased at low, not at high
+	for low+1 < high {
+		mid := low + (high-low)/2
+		if n.Replica.Reads().Leased(func() core.Time { return mid }) {
+			low = mid
+		} else {
+			high = mid
+		}
+	}
+	return n.Clk.When(high)
+}
+
+// tick describes the node now.
+func tick(n *cluster.Node, now int64) LaneTick {
+	t := LaneTick{At: now, PPM: n.Clk.Ppm, Excused: excuseWords(n)}
+	if n.Up && n.Replica != nil {
+		s := n.Replica.Status(n.Clk.At(now))
+		t.Up, t.Role, t.Ballot, t.Promised = true, s.Role.String(), s.Ballot.String(), s.Promised.String()
+		t.Commit, t.Applied, t.Last, t.Waiting = uint64(s.Commit), uint64(s.Applied), uint64(s.Last), s.Waiting
+		t.Durable.Checkpoint = uint64(s.Checkpoint)
+	}
+	t.Durable.Promised, t.Durable.Commit, t.Durable.Last = n.Ledger.Hard.Promised.String(), uint64(n.Ledger.Hard.Commit), uint64(n.Ledger.Last)
+	return t
+}
+
+func (t LaneTick) differs(o LaneTick) bool {
+	o.At = t.At
+	return t != o
+}
+
+// excuseWords says why the node need not recover.
+func excuseWords(n *cluster.Node) string {
+	switch {
+	case n.Gap != cluster.NoGap:
+		return n.Gap.String()
+	case n.Off:
+		return "removed, and switched off"
+	case n.LeftOut:
+		return "left out for good"
+	default:
+		return ""
+	}
+}
+
+// lookAtBudget says what of the fault budget is used.
+func (t *Timeline) lookAtBudget() {
+	w := t.w
+	voters := w.Voters()
+	out, spare := w.Budget.Out(), core.SeatSet(0)
+	for _, n := range w.Nodes {
+		if n.LeftOut {
+			out = out.With(n.Seat)
+		}
+	}
+	if out == t.out && voters == t.voters && w.Budget.Overdrawn == t.overdrawn && len(t.Budget) > 0 {
+		return
+	}
+	t.out, t.voters, t.overdrawn = out, voters, w.Budget.Overdrawn
+	for _, n := range w.Nodes {
+		if !out.Has(n.Seat) && voters.Has(n.Seat) && w.Budget.Viable(out.With(n.Seat)) {
+			spare = spare.With(n.Seat)
+		}
+	}
+	text := fmt.Sprintf("fault budget: lost %s; any one of these may still fail: %s", config.SeatNames(out), config.SeatNames(spare))
+	if t.overdrawn {
+		text = fmt.Sprintf("fault budget exceeded: the cluster can't recover, and must refuse to serve; lost %s", config.SeatNames(out))
+	}
+	if k := len(t.Budget); k > 0 {
+		t.Budget[k-1].End = w.Now
+	}
+	t.Budget = append(t.Budget, Span{Begin: w.Now, End: -1, Text: text})
+}
+
+func (t *Timeline) lookAtLinks() {
+	var now [config.MaxNodes][config.MaxNodes]bool
+	for from := range t.w.Nodes {
+		for to := range t.w.Nodes {
+			now[from][to] = t.w.Net.Cuts[from][to] > 0
+		}
+	}
+	if now == t.links {
+		return
+	}
+	t.links = now
+	if k := len(t.Cuts); k > 0 && t.Cuts[k-1].End < 0 {
+		t.Cuts[k-1].End = t.w.Now
+	}
+	if text := cutText(&now, len(t.w.Nodes)); text != "" {
+		t.Cuts = append(t.Cuts, Span{Begin: t.w.Now, End: -1, Text: text})
+	}
+}
+
+// cutText names links that carry nothing: nodes that are alone, then pairs.
+func cutText(cut *[config.MaxNodes][config.MaxNodes]bool, nodes int) string {
+	var parts []string
+	alone := func(n int) bool {
+		for m := range nodes {
+			if m != n && (!cut[n][m] || !cut[m][n]) {
+				return false
+			}
+		}
+		return nodes > 1
+	}
+	for a := range nodes {
+		if alone(a) {
+			parts = append(parts, fmt.Sprintf("n%d alone", a))
+			continue
+		}
+		for b := range nodes {
+			switch {
+			case alone(b) || !cut[a][b] || cut[b][a] && a > b:
+			case cut[b][a]:
+				parts = append(parts, fmt.Sprintf("n%d | n%d", a, b))
+			default:
+				parts = append(parts, fmt.Sprintf("n%d ↛ n%d", a, b))
+			}
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (t *Timeline) lookAtClient(i int, c *cluster.Client) {
+	for len(t.current) <= i {
+		t.current, t.calls = append(t.current, nil), append(t.calls, -1)
+	}
+	if old := t.current[i]; old != nil {
+		call := &t.Calls[t.calls[i]]
+		if c.Current == old {
+			if call.Nodes[len(call.Nodes)-1] != int(old.Node) {
+				call.Nodes = append(call.Nodes, int(old.Node))
+			}
+			return
+		}
+		call.End, call.Outcome = t.w.Now, outcomeWords[old.Outcome]
+		call.Text = old.Words()
+	}
+	if t.current[i] = c.Current; c.Current != nil {
+		t.calls[i] = len(t.Calls)
+		t.Calls = append(t.Calls, Call{Client: i, Begin: c.Current.Sent, End: -1, Nodes: []int{int(c.Current.Node)},
+			Text: c.Current.Words(), Outcome: outcomeWords[cluster.Pending]})
+	}
+}
+
+var outcomeWords = [...]string{cluster.Pending: "open", cluster.Success: "ok", cluster.NothingHappened: "refused", cluster.Unknown: "unknown"}

@@ -1,0 +1,176 @@
+package workload
+
+import (
+	"bytes"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// wideKinds touch one key, or a few, in all the ways that plainKinds don't;
+// wideRangeKinds are what ties all keys together, likewise.
+var wideKinds = []func(*draw) Operation{
+	(*draw).large, (*draw).empty, (*draw).multiGetAll, (*draw).assertExists, (*draw).assertAlone, (*draw).failLate, (*draw).undo,
+	(*draw).deeper, (*draw).setIfAbsent, (*draw).confirmAgain, (*draw).large, (*draw).set, (*draw).get, (*draw).get,
+}
+
+var wideRangeKinds = []func(*draw) Operation{
+	(*draw).keysBetween, (*draw).entriesBetween, (*draw).reverseBetween, (*draw).firstWithPrefix, (*draw).assertRange, (*draw).moveAll,
+	(*draw).deleteThenSet, (*draw).call, (*draw).call, (*draw).callUnknown, (*draw).count,
+}
+
+// kinds are the operations that clients draw from.
+func operationKinds(o *config.Options) []func(*draw) Operation {
+	kinds := plainKinds
+	if o.Ranges {
+		kinds = rangeKinds
+	}
+	if !o.Wide {
+		return kinds
+	}
+	kinds = append(append([]func(*draw) Operation{}, kinds...), wideKinds...)
+	if o.Ranges {
+		kinds = append(kinds, wideRangeKinds...)
+	}
+	return kinds
+}
+
+func sequenceOf(steps ...command.Update) Operation {
+	return Operation{Update: command.Sequence{Updates: steps}}
+}
+
+// large writes a value of up to several pages.
+func (d *draw) large() Operation {
+	size := [...]int{100, 600, 2000, 4096, 9000, 20_000}[d.below(6)]
+	return Operation{Update: command.Set{Key: d.key(), Value: append(bytes.Repeat([]byte{'#'}, size), d.value()...)}}
+}
+
+// empty writes a value of no bytes, which is not the same as none.
+func (d *draw) empty() Operation {
+	return Operation{Update: command.Set{Key: d.key(), Value: []byte{}}}
+}
+
+func (d *draw) multiGetAll() Operation {
+	return Operation{Query: command.MultiGet{Keys: []string{d.key(), d.key()}}}
+}
+
+func (d *draw) assertExists() Operation { return Operation{Query: command.AssertExists{Key: d.key()}} }
+
+// assertAlone is an assertion as an update.
+func (d *draw) assertAlone() Operation {
+	key := d.key()
+	return Operation{Update: command.Assert{Key: key, Value: d.guess(key)}}
+}
+
+// failLate writes, deletes, and then deletes what is gone: nothing of it may be seen.
+func (d *draw) failLate() Operation {
+	key := d.key()
+	return sequenceOf(command.Set{Key: key, Value: d.value()}, command.Delete{Key: key}, command.Delete{Key: key})
+}
+
+// undo leaves nothing behind, and succeeds.
+func (d *draw) undo() Operation {
+	key := d.key()
+	return sequenceOf(command.Set{Key: key, Value: d.value()}, command.AssertExists{Key: key}, command.Replace{Key: key})
+}
+
+// deeper is a sequence in a sequence in a sequence, of which the inmost may fail.
+func (d *draw) deeper() Operation {
+	key := d.key()
+	inner := command.Sequence{Updates: []command.Update{command.Nop{}, command.Assert{Key: key, Value: d.guess(key)}}}
+	middle := command.Sequence{Updates: []command.Update{command.Confirm{Key: d.key(), Value: d.value()}, inner}}
+	return sequenceOf(middle, command.Set{Key: key, Value: d.value()}, command.Sequence{})
+}
+
+func (d *draw) setIfAbsent() Operation {
+	return Operation{Update: command.TestAndSet{Key: d.key(), Expected: command.None, Wanted: command.Some(d.value())}}
+}
+
+// confirmAgain confirms what may be there already.
+func (d *draw) confirmAgain() Operation {
+	key := d.key()
+	if known := d.guess(key); known.Some {
+		return Operation{Update: command.Confirm{Key: key, Value: known.Bytes}}
+	}
+	return Operation{Update: command.Confirm{Key: key, Value: d.value()}}
+}
+
+// bound draws an end of a range.
+func (d *draw) bound() command.Bound {
+	switch d.below(4) {
+	case 0:
+		return command.Including(d.key())
+	case 1:
+		return command.Excluding(d.key())
+	case 2:
+		return command.Open()
+	default:
+		return command.Bound{}
+	}
+}
+
+func (d *draw) limit() int32 { return int32(d.below(5)) - 1 }
+
+func (d *draw) keysBetween() Operation {
+	return Operation{Query: command.Range{First: d.bound(), Last: d.bound(), Max: d.limit()}}
+}
+
+func (d *draw) entriesBetween() Operation {
+	return Operation{Query: command.RangeEntries{First: d.bound(), Last: d.bound(), Max: d.limit()}}
+}
+
+func (d *draw) reverseBetween() Operation {
+	return Operation{Query: command.RevRangeEntries{High: d.bound(), Low: d.bound(), Max: d.limit()}}
+}
+
+func (d *draw) firstWithPrefix() Operation {
+	key := d.key()
+	return Operation{Query: command.PrefixKeys{Prefix: key[:min(len(key), d.below(3))], Max: d.limit()}}
+}
+
+// assertRange wants that hardly anything is there, writes, and wants the same again:
+// such an assertion doesn't see what its own sequence wrote.
+func (d *draw) assertRange() Operation {
+	key := d.key()
+	wanted := command.AssertRange{Prefix: key, Keys: [][]string{nil, {key}}[d.below(2)]}
+	return sequenceOf(wanted, command.Set{Key: d.key(), Value: d.value()}, wanted)
+}
+
+// moveAll deletes everything and writes one key, in one step.
+func (d *draw) moveAll() Operation {
+	return sequenceOf(command.DeletePrefix{Prefix: ""}, command.Set{Key: d.key(), Value: d.value()})
+}
+
+// deleteThenSet sets, deletes the prefix, and sets again: the first stays.
+func (d *draw) deleteThenSet() Operation {
+	key := d.key()
+	return sequenceOf(command.Set{Key: key, Value: d.value()}, command.DeletePrefix{Prefix: "k"}, command.Set{Key: d.key(), Value: d.value()})
+}
+
+// call calls the user function; without an argument, or on an absent key, it fails
+// half way.
+func (d *draw) call() Operation {
+	return Operation{Update: d.move(d.key())}
+}
+
+func (d *draw) move(from string) command.Update {
+	arg := command.Some([]byte(from + " " + d.key()))
+	switch d.below(6) {
+	case 1:
+		arg = command.None
+	case 2:
+		arg = command.Some([]byte(from))
+	}
+	return command.UserFunction{Name: "move", Arg: arg}
+}
+
+// callUnknown calls what no node has, or what fails in a way that ends the connection, behind
+// a write that may not be seen. The first does not enter the log.
+func (d *draw) callUnknown() Operation {
+	call := command.UserFunction{Name: "nobody registered it", Arg: command.None}
+	write := command.Set{Key: d.key(), Value: d.value()}
+	if d.below(3) == 1 {
+		call.Name = "move"
+	}
+	return sequenceOf(write, call)
+}
