@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/judge/target"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/etcd/target"
 )
 
 // prelude lets a transcript wait for a program in the background: "lines N FILE" returns when the file has so many.

@@ -21,7 +21,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/openvstorage/arakoon-go/judge/target"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/etcd/target"
 )
 
 var trials = map[string]struct {
