@@ -2,7 +2,6 @@ package load
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -11,33 +10,32 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Batches writes every key once, scattered over the key space, in sequences of
-// sets over several connections with a few sequences under way on each.
+// Batches is a bulk load that writes every key of Keys once, in scattered order. It sends pipelined
+// sequences on several connections.
 type Batches struct {
 	Router  *Router
-	Cluster string
+	Cluster string // the cluster ID
 	Keys    Keys
 	Conns   int
-	Steps   int // sets of a sequence
-	Window  int // sequences under way on a connection
+	Steps   int // keys per sequence
+	Window  int // sequences in flight per connection
 
-	next atomic.Int64 // the first key that nobody has taken
+	next atomic.Int64 // the first key that no connection has claimed
 	done atomic.Int64
 }
 
-// Done is how many keys are acknowledged.
+// Done returns the number of acknowledged keys. It may be called while Run is running.
 func (b *Batches) Done() int64 { return b.done.Load() }
 
-// Run writes all of them. Any failure ends it: the cluster shall be healthy.
+// Run writes all keys. It requires a healthy cluster, and returns at the first failure.
 func (b *Batches) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var wg sync.WaitGroup
-	errs := make([]error, b.Conns)
-	for i := range b.Conns {
+	for range b.Conns {
 		wg.Go(func() {
-			if errs[i] = b.connection(ctx); errs[i] != nil {
-				cancel(errs[i])
+			if err := b.connection(ctx); err != nil {
+				cancel(err)
 			}
 		})
 	}
@@ -45,10 +43,10 @@ func (b *Batches) Run(ctx context.Context) error {
 	if err := context.Cause(ctx); err != nil {
 		return fmt.Errorf("loading %v: %w", b.Keys, err)
 	}
-	return errors.Join(errs...)
+	return nil
 }
 
-// connection writes until no key is left.
+// connection writes on one connection until no key is left.
 func (b *Batches) connection(ctx context.Context) error {
 	c, _, err := b.Router.dial(ctx, b.Cluster)
 	if err != nil {
@@ -56,7 +54,7 @@ func (b *Batches) connection(ctx context.Context) error {
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, c.Close)()
-	var waiting []int // keys of each sequence under way
+	var waiting []int // the number of keys of each sequence in flight
 	for {
 		request, keys := b.sequence()
 		if keys == 0 && len(waiting) == 0 {
@@ -79,7 +77,7 @@ func (b *Batches) connection(ctx context.Context) error {
 	}
 }
 
-// sequence takes the next keys and encodes their update.
+// sequence claims the next keys. It returns the request that writes them, and their number.
 func (b *Batches) sequence() ([]byte, int) {
 	first := int(b.next.Add(int64(b.Steps))) - b.Steps
 	last := min(first+b.Steps, b.Keys.Count)

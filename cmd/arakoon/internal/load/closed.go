@@ -1,118 +1,114 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"sync"
 	"time"
-
-	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Closed is clients that each send a request and wait for its answer, over and
-// over, each on a connection of its own.
+// Closed describes a closed-loop load of raw clients, each with its own connection to the master.
+// A client that loses the master reconnects to the next one. Failed requests are counted, and do
+// not end the load.
 type Closed struct {
 	Router   *Router
-	Cluster  string
+	Cluster  string // the cluster ID
 	Clients  int
 	Source   Source
-	Seed     uint64
+	Seed     uint64 // seeds the random numbers that Source receives
 	Recorder *Recorder
 }
 
-// retryPause is between two attempts to reach a master.
-const retryPause = 5 * time.Millisecond
+// Start starts the clients and returns immediately. They run until [Run.Stop] is called, ctx ends,
+// or the Router fails to find a master.
+func (w *Closed) Start(ctx context.Context) *Run {
+	clients := make([]requester, w.Clients)
+	for i := range clients {
+		clients[i] = &rawClient{
+			session: session{router: w.Router, cluster: w.Cluster},
+			source:  w.Source,
+			rng:     rand.New(rand.NewPCG(w.Seed, uint64(i))),
+		}
+	}
+	return startRun(ctx, w.Recorder, clients)
+}
 
-// Run lets them run until ctx ends. A client that loses its master goes on with
-// the next one; what fails is counted. An error says that there is no master any
-// more.
+// Run runs the clients until ctx ends, and then returns nil. It returns an error earlier if the
+// Router fails to find a master.
 func (w *Closed) Run(ctx context.Context) error {
-	var wg sync.WaitGroup
-	errs := make([]error, w.Clients)
-	for i := range w.Clients {
-		wg.Go(func() {
-			rng := rand.New(rand.NewPCG(w.Seed, uint64(i)))
-			errs[i] = sessions(ctx, w.Router, w.Cluster, func(c *Conn) error { return w.session(ctx, c, i, rng) })
-		})
-	}
-	wg.Wait()
-	return errors.Join(errs...)
+	run := w.Start(ctx)
+	<-run.ctx.Done()
+	return run.Stop()
 }
 
-// sessions connects to the master again and again until ctx ends.
-func sessions(ctx context.Context, router *Router, cluster string, session func(c *Conn) error) error {
-	for ctx.Err() == nil {
-		c, address, err := router.dial(ctx, cluster)
-		if ctx.Err() != nil {
-			if err == nil {
-				c.Close()
-			}
-			return nil
+// Measure runs the clients for the duration warmUp and then for the duration d, and returns the
+// window of the second period. It replaces w.Recorder. If during is not nil, Measure calls it in
+// another goroutine at the start of the second period, and waits for it to return.
+func (w *Closed) Measure(ctx context.Context, warmUp, d time.Duration, during func()) (Window, error) {
+	w.Recorder = NewRecorder()
+	run := w.Start(ctx)
+	var window Window
+	var background sync.WaitGroup
+	complete := run.Wait(ctx, warmUp)
+	if complete {
+		run.Take()
+		if during != nil {
+			background.Go(during)
 		}
-		if address == "" {
-			return fmt.Errorf("no master: %w", err)
-		}
-		if err == nil {
-			stop := context.AfterFunc(ctx, c.Close)
-			err = session(c)
-			stop()
-			c.Close()
-		}
-		if err != nil {
-			router.Lost(address)
-			pause(ctx, retryPause)
-		}
+		complete = run.Wait(ctx, d)
+		window = run.Take()
 	}
-	return nil
+	run.cancel()
+	background.Wait()
+	err := run.Stop()
+	if !complete {
+		return Window{}, cmp.Or(err, ctx.Err())
+	}
+	return window, err
 }
 
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
+// Wait waits for the duration d while a load runs in another goroutine, which sends its result to
+// ended. It returns an error if the load or ctx ends first. The channel may be nil.
+func Wait(ctx context.Context, d time.Duration, ended <-chan error) error {
 	select {
-	case <-t.C:
+	case <-time.After(d):
+		return nil
 	case <-ctx.Done():
+		return ctx.Err()
+	case err := <-ended:
+		return errors.Join(errors.New("the load ended too early"), err)
 	}
 }
 
-// session is a client's life on one connection.
-func (w *Closed) session(ctx context.Context, c *Conn, id int, rng *rand.Rand) error {
-	var request []byte
-	var shape Shape
-	for ctx.Err() == nil {
-		request, shape = w.Source(request[:0], rng)
-		sent := time.Now()
-		err := c.Send(request)
-		if err == nil {
-			err = c.Receive(shape)
-		}
-		switch {
-		case err == nil:
-			w.Recorder.Ack(id, time.Since(sent))
-			continue
-		case ctx.Err() != nil:
-			return nil // the connection was closed for that
-		}
-		w.Recorder.Fail(id, 1, err)
-		if leaves(err) {
-			return err
-		}
+// rawClient is the requester of a Closed load.
+type rawClient struct {
+	session
+	source Source
+	rng    *rand.Rand
+
+	frame []byte // the next request
+	shape Shape  // the shape of its response
+}
+
+func (c *rawClient) prepare(ctx context.Context) error {
+	if err := c.connect(ctx); err != nil {
+		return err
 	}
+	c.frame, c.shape = c.source(c.frame[:0], c.rng)
 	return nil
 }
 
-// leaves reports whether after that error another connection is needed.
-func leaves(err error) bool {
-	var refused *command.Error
-	if !errors.As(err, &refused) {
-		return true
+func (c *rawClient) request(ctx context.Context) error {
+	err := c.conn.Send(c.frame)
+	if err == nil {
+		err = c.conn.Receive(c.shape)
 	}
-	switch refused.Code {
-	case command.CodeNotMaster, command.CodeNoLongerMaster, command.CodeGoingDown, command.CodeMaxConnections:
-		return true
-	default:
-		return false
+	if err != nil && ctx.Err() == nil && needsReconnect(err) {
+		c.lose()
 	}
+	return err
 }
+
+func (c *rawClient) tolerates(error) bool { return true }

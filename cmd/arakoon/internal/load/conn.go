@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"io"
 	"net"
 	"time"
 
@@ -13,35 +14,37 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Shape is how the result of a good answer looks.
+// Shape is the layout of the result in a successful response.
 type Shape uint8
 
-// The shapes.
+// The shapes of results.
 const (
-	Unit    Shape = iota // nothing
+	Unit    Shape = iota // no result
 	Bytes                // one string
-	Number               // an i32
-	Entries              // a list of keys with values
+	Number               // one int32
+	Entries              // a list of keys and values
 )
 
 const (
 	dialTimeout = time.Second
-	// answerTimeout bounds the wait for one answer: a node that is stopped keeps
-	// its connections.
-	answerTimeout = 30 * time.Second
-	maxString     = 32 << 20 // bytes; more is no answer
+	// responseTimeout limits the wait for one response, because the connections of a suspended
+	// node stay open.
+	responseTimeout = 30 * time.Second
+	maxString       = 32 << 20 // bytes; a longer string indicates a corrupt response
 )
 
-// Conn is one connection to one node. Sending and receiving may be done by two
-// goroutines.
+// Conn is a connection to one node that uses the native protocol directly. It has none of the
+// goroutines, timers and retries of the client library. One goroutine may send while another
+// receives.
 type Conn struct {
 	nc net.Conn
 	r  *bufio.Reader
 }
 
-// Dial connects and says the prologue. Under TLS the certificate may be that of any node.
+// Dial connects to a node and sends the prologue for the given cluster ID. With TLS, it accepts the
+// certificate of any node of the cluster.
 func Dial(ctx context.Context, d certs.Dialer, address, cluster string) (*Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout) // for the handshake
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout) // for the handshake
 	defer cancel()
 	d.Connect = (&net.Dialer{Timeout: dialTimeout}).DialContext
 	nc, err := d.Dial(ctx, "", address)
@@ -55,20 +58,21 @@ func Dial(ctx context.Context, d certs.Dialer, address, cluster string) (*Conn, 
 	return &Conn{nc: nc, r: bufio.NewReaderSize(nc, 32<<10)}, nil
 }
 
-// Close ends the connection, and every wait on it.
+// Close closes the connection, which interrupts any blocked call.
 func (c *Conn) Close() { _ = c.nc.Close() }
 
-// Send writes requests.
+// Send writes one or more encoded requests.
 func (c *Conn) Send(requests []byte) error {
 	_, err := c.nc.Write(requests)
 	return err
 }
 
-// Receive waits for the next answer and passes over its result. A refusal is a
-// *command.Error; after any other error the connection is of no use.
+// Receive waits for the next response and discards its result without allocating. If the node
+// refused the request, the error is a *command.Error. After any other error the connection is
+// unusable.
 func (c *Conn) Receive(shape Shape) error {
 	if c.r.Buffered() < 4 {
-		if err := c.nc.SetReadDeadline(time.Now().Add(answerTimeout)); err != nil {
+		if err := c.nc.SetReadDeadline(time.Now().Add(responseTimeout)); err != nil {
 			return err
 		}
 	}
@@ -98,6 +102,22 @@ func (c *Conn) Receive(shape Shape) error {
 	}
 }
 
+// call sends one request with the opcode op, and returns the decoded response. It returns the same
+// errors as Receive.
+func (c *Conn) call(request []byte, op wire.Op) (wire.Reply, error) {
+	if err := c.Send(request); err != nil {
+		return wire.Reply{}, err
+	}
+	if err := c.nc.SetReadDeadline(time.Now().Add(responseTimeout)); err != nil {
+		return wire.Reply{}, err
+	}
+	reply, err := wire.ReadReply(c.r, op)
+	if err == nil && reply.Err != nil {
+		err = reply.Err
+	}
+	return reply, err
+}
+
 func (c *Conn) skipEntries() error {
 	n, err := c.int32()
 	if err != nil {
@@ -117,7 +137,7 @@ func (c *Conn) int32() (int32, error) {
 		return 0, err
 	}
 	v := int32(binary.LittleEndian.Uint32(b))
-	_, _ = c.r.Discard(4) // they are buffered
+	_, _ = c.r.Discard(4) // cannot fail after Peek
 	return v, nil
 }
 
@@ -125,7 +145,7 @@ func (c *Conn) int32() (int32, error) {
 func (c *Conn) length() (int, error) {
 	n, err := c.int32()
 	if err == nil && (n < 0 || n > maxString) {
-		err = fmt.Errorf("the node sends a string of %d bytes", n)
+		err = fmt.Errorf("invalid string length %d in a response", n)
 	}
 	return int(n), err
 }
@@ -144,19 +164,13 @@ func (c *Conn) str() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	b := make([]byte, 0, min(n, 4096))
-	for len(b) < n {
-		x, err := c.r.ReadByte()
-		if err != nil {
-			return "", err
-		}
-		b = append(b, x)
-	}
-	return string(b), nil
+	b := make([]byte, n)
+	_, err = io.ReadFull(c.r, b)
+	return string(b), err
 }
 
-// Collapse asks the node to drop all but so many segments of its log, and waits
-// until it has. It returns how many steps that took.
+// Collapse asks the node to remove all but the last leave segments of its log, and waits until it
+// has done so. It returns the number of steps that the node reported.
 func (c *Conn) Collapse(leave int) (int, error) {
 	if err := c.Send(wire.AppendInt32(wire.AppendCommand(nil, wire.OpCollapseTLogs), int32(leave))); err != nil {
 		return 0, err
@@ -169,8 +183,9 @@ func (c *Conn) Collapse(leave int) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		if err = c.Receive(Unit); err == nil {
-			_, err = c.r.Discard(8) // the time that the step took
+		err = c.Receive(Unit)
+		if err == nil {
+			_, err = c.r.Discard(8) // the duration of the step
 		}
 	}
 	return int(steps), err

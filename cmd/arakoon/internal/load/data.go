@@ -2,40 +2,48 @@ package load
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
+	"sort"
 	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
-// ErrWrong is in the error of a read that returned what a correct store can't have returned.
+// ErrWrong is wrapped by the error of a read whose result a correct store cannot have returned.
 var ErrWrong = errors.New("a wrong answer")
 
 const (
 	// KeyBytes is the length of a key without its prefix.
 	KeyBytes = 16
-	// MinValueBytes is what the version takes of a value.
+	// MinValueBytes is the size of the version at the start of each value.
 	MinValueBytes = 8
 )
 
-// Data is a set of keys in one store, and what may be read from each. A value is a version and bytes that
-// follow from key and version. Only one client writes a key at a time, so its versions ascend: a read must
-// return one between the last that was acknowledged before the read and the last that was sent.
+// Data is a set of keys in one store, together with the versions that a read of each key may
+// return. A value consists of a version and of bytes derived from the key and the version. Only one
+// client writes a key at a time, so its versions increase. A read must return a version between the
+// last one that was acknowledged before the read and the last one that was sent.
 type Data struct {
-	keys       []key // ascending
+	keys       []key // in ascending order
 	valueBytes int
 }
 
 type key struct {
 	name               string
-	sent, acknowledged atomic.Uint64 // versions, from 1
-	// doubtful is set when an update had no answer. That one may yet replace a later version.
+	sent, acknowledged atomic.Uint64 // versions, starting at 1
+	// doubtful is set once an update of the key has failed. That update may still take effect and
+	// overwrite a later version, so stale reads of the key can no longer be detected.
 	doubtful atomic.Bool
 }
 
-// NewData names so many keys: the prefix, and hexadecimal digits that are spread evenly, as those of hashes are.
-// Values have valueBytes, which is MinValueBytes at least.
+// NewData returns a Data with the given number of keys. Each key consists of the prefix and of
+// hexadecimal digits that are spread evenly, like hashes. Values have valueBytes bytes, which must
+// be at least MinValueBytes.
 func NewData(prefix string, keys, valueBytes int) *Data {
 	d := &Data{keys: make([]key, keys), valueBytes: valueBytes}
 	step := math.MaxUint64 / uint64(keys)
@@ -45,7 +53,7 @@ func NewData(prefix string, keys, valueBytes int) *Data {
 	return d
 }
 
-// appendValue appends a version of the i-th key's value. It doesn't compress.
+// appendValue appends the given version of the i-th key's value, which is incompressible.
 func (d *Data) appendValue(b []byte, i int, version uint64) []byte {
 	end := len(b) + d.valueBytes
 	b = binary.LittleEndian.AppendUint64(b, version)
@@ -56,8 +64,8 @@ func (d *Data) appendValue(b []byte, i int, version uint64) []byte {
 	return b[:end]
 }
 
-// verify judges a value of the i-th key. oldest is the version that was acknowledged when the read began.
-// scratch has room for a value, and eight bytes more.
+// verify checks a value of the i-th key. oldest is the last version that was acknowledged when the
+// read began. scratch should have the capacity for a value and eight more bytes.
 func (d *Data) verify(i int, oldest uint64, value, scratch []byte) error {
 	k := &d.keys[i]
 	if len(value) != d.valueBytes {
@@ -71,4 +79,74 @@ func (d *Data) verify(i int, oldest uint64, value, scratch []byte) error {
 		return fmt.Errorf("%w: key %q has version %d, though %d was acknowledged before", ErrWrong, k.name, version, oldest)
 	}
 	return nil
+}
+
+// CheckValue returns an error that wraps ErrWrong unless value has been written to the named key
+// at some time. It is meant for values that may be old, such as those in watch events.
+func (d *Data) CheckValue(name string, value []byte) error {
+	i := sort.Search(len(d.keys), func(i int) bool { return d.keys[i].name >= name })
+	if i == len(d.keys) || d.keys[i].name != name {
+		return fmt.Errorf("%w: key %q was never written", ErrWrong, name)
+	}
+	return d.verify(i, 0, value, make([]byte, 0, d.valueBytes+8))
+}
+
+// Start starts a closed-loop load whose clients are spread evenly over the stores. It returns when
+// every client has finished its first request, and so has a connection, or when ctx ends. The
+// clients run until [Run.Stop] is called, even if ctx ends.
+//
+// An update whose outcome is unknown, for example because the master changed, is counted as
+// failed. Any other error ends the load.
+func (d *Data) Start(ctx context.Context, l Load, stores ...Store) *Run {
+	clients := make([]requester, l.Clients)
+	for i := range clients {
+		clients[i] = d.newWorker(l, stores[i%len(stores)], i)
+	}
+	run := startRun(context.WithoutCancel(ctx), NewRecorder(), clients)
+	go run.abortOnStall(l.Timeout)
+	run.waitStarted(ctx)
+	run.Take()
+	return run
+}
+
+// Fill writes every key once. Even after an error or the end of ctx it waits for the updates in
+// flight, each for at most the timeout.
+func (d *Data) Fill(ctx context.Context, s Store, timeout time.Duration) error {
+	return d.inParts(ctx, s, timeout, func(ctx context.Context, w *worker, first, n int) error {
+		for i := range n {
+			w.indexes = append(w.indexes, first+i)
+		}
+		return w.write(ctx, w.indexes)
+	})
+}
+
+// Verify reads every key once. It returns an error that wraps ErrWrong if an update was lost.
+func (d *Data) Verify(ctx context.Context, s Store, timeout time.Duration) error {
+	return d.inParts(ctx, s, timeout, func(ctx context.Context, w *worker, first, n int) error {
+		return w.between(ctx, first, n)
+	})
+}
+
+// inParts calls do concurrently for runs of consecutive keys that together cover all keys. Each run
+// is small enough for one request to any store.
+func (d *Data) inParts(ctx context.Context, s Store, timeout time.Duration, do func(ctx context.Context, w *worker, first, n int) error) error {
+	const (
+		partKeys    = 100
+		partBytes   = 1 << 20
+		concurrency = 8
+	)
+	size := max(1, min(partKeys, partBytes/d.valueBytes))
+	parts, partsCtx := errgroup.WithContext(ctx)
+	parts.SetLimit(concurrency)
+	for first := 0; first < len(d.keys) && partsCtx.Err() == nil; first += size {
+		parts.Go(func() error {
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+			defer cancel()
+			return do(ctx, d.newWorker(Load{Kind: Sequences}, s, 0), first, min(size, len(d.keys)-first))
+		})
+	}
+	if err := parts.Wait(); err != nil {
+		return err
+	}
+	return ctx.Err()
 }

@@ -14,11 +14,11 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// fake is a node that answers as it is told.
+// fake is a node whose responses come from a function of the test.
 type fake struct {
 	t       *testing.T
 	l       net.Listener
-	answer  func(r wire.Request) []byte // nil: the connection closes
+	answer  func(r wire.Request) []byte // returning nil closes the connection
 	wg      sync.WaitGroup
 	mu      sync.Mutex
 	updates []command.Update
@@ -44,7 +44,7 @@ func startFake(t *testing.T, answer func(r wire.Request) []byte) *fake {
 	return f
 }
 
-// router finds the fake at once.
+// router returns a Router that always finds the fake.
 func (f *fake) router() *Router {
 	return NewRouter(func(context.Context) (string, error) { return f.l.Addr().String(), nil })
 }
@@ -65,7 +65,7 @@ func (f *fake) serve(conn net.Conn) {
 		frame = append(frame, b)
 		n, err := scan.Scan(frame)
 		if err != nil {
-			f.t.Errorf("the load sends %v", err)
+			f.t.Errorf("invalid request: %v", err)
 			return
 		}
 		if n == 0 {
@@ -73,10 +73,10 @@ func (f *fake) serve(conn net.Conn) {
 		}
 		request, err := wire.DecodeRequest(frame)
 		if err != nil {
-			f.t.Errorf("the load sends %v", err)
+			f.t.Errorf("invalid request: %v", err)
 			return
 		}
-		frame = nil // the request's values lie in it
+		frame = nil // the request refers to this buffer
 		if request.Update != nil {
 			f.mu.Lock()
 			f.updates = append(f.updates, request.Update)
@@ -94,7 +94,7 @@ func (f *fake) serve(conn net.Conn) {
 
 func ok(wire.Request) []byte { return wire.AppendOK(nil) }
 
-// pipe is a connection whose other end the test holds.
+// pipe returns both ends of an in-memory connection.
 func pipe(t *testing.T) (net.Conn, *Conn) {
 	server, client := net.Pipe()
 	t.Cleanup(func() { _, _ = server.Close(), client.Close() })

@@ -10,32 +10,33 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// The two prefixes: each covers exactly half of the keys.
+// LowHalf and HighHalf are the prefixes of the first and the second half of a Keys.
 const (
 	LowHalf  = "a/"
 	HighHalf = "b/"
 )
 
-// stride visits all keys once, far from each other: it is a prime larger than any
-// number of keys.
+// stride is the step of Keys.Scattered. It is a prime that exceeds any number of keys, so the walk
+// visits every key once.
 const stride = 2_654_435_761
 
-// Keys is a set of keys that are named by number, with values of one size.
+// Keys is a set of numbered keys whose values all have the same size.
 type Keys struct {
-	Count int // even
-	Value int // bytes
+	Count int // the number of keys, which must be even
+	Value int // the size of a value in bytes
 }
 
-// Name is the i-th key, in the order of the keys.
+// Name returns the i-th key. The keys sort in the order of their numbers.
 func (k Keys) Name(i int) string {
 	return string(k.AppendName(nil, i))
 }
 
-// AppendName appends the i-th key.
+// AppendName appends the i-th key to b.
 func (k Keys) AppendName(b []byte, i int) []byte {
 	prefix := LowHalf
 	if half := k.Count / 2; i >= half {
-		prefix, i = HighHalf, i-half
+		prefix = HighHalf
+		i -= half
 	}
 	b = append(b, prefix...)
 	for width := 100_000_000; width > i && width > 1; width /= 10 {
@@ -44,10 +45,11 @@ func (k Keys) AppendName(b []byte, i int) []byte {
 	return strconv.AppendInt(b, int64(i), 10)
 }
 
-// Scattered is the i-th key of a walk through all keys that looks random.
+// Scattered returns the i-th number of a permutation of all key numbers in which neighbours are far
+// apart.
 func (k Keys) Scattered(i int) int { return int(uint64(i) * stride % uint64(k.Count)) }
 
-// AppendValue appends a value of random bytes, the same for the same seed.
+// AppendValue appends a value of pseudo-random bytes that depend only on seed.
 func (k Keys) AppendValue(b []byte, seed uint64) []byte {
 	have := len(b)
 	pcg := rand.NewPCG(seed, 1)
@@ -57,17 +59,18 @@ func (k Keys) AppendValue(b []byte, seed uint64) []byte {
 	return b[:have+k.Value]
 }
 
-// Source appends a request to b and says how its answer looks.
+// A Source appends one encoded request to b. It returns the extended slice and the shape of the
+// response. It is called concurrently, with a different rng for each client.
 type Source func(b []byte, rng *rand.Rand) ([]byte, Shape)
 
-// Updates sets keys, each as likely as any other.
+// Updates returns a Source that sets uniformly chosen keys.
 func (k Keys) Updates() Source {
 	return func(b []byte, rng *rand.Rand) ([]byte, Shape) {
 		return k.set(b, rng.IntN(k.Count), rng.Uint64()), Unit
 	}
 }
 
-// set appends SET without a buffer in between.
+// set appends a SET request without allocating.
 func (k Keys) set(b []byte, i int, seed uint64) []byte {
 	b = wire.AppendCommand(b, wire.OpSet)
 	at := len(b)
@@ -76,14 +79,14 @@ func (k Keys) set(b []byte, i int, seed uint64) []byte {
 	return k.AppendValue(wire.AppendInt32(b, int32(k.Value)), seed)
 }
 
-// Reads gets keys, consistently.
+// Reads returns a Source of linearizable reads of uniformly chosen keys.
 func (k Keys) Reads() Source {
 	return func(b []byte, rng *rand.Rand) ([]byte, Shape) {
 		return wire.AppendQuery(b, wire.Consistency{}, command.Get{Key: k.Name(rng.IntN(k.Count))}), Bytes
 	}
 }
 
-// Mixed is reads and updates, a share of updates in a hundred.
+// Mixed returns a Source with the given percentage of updates. The other requests are reads.
 func (k Keys) Mixed(updates int) Source {
 	sets, gets := k.Updates(), k.Reads()
 	return func(b []byte, rng *rand.Rand) ([]byte, Shape) {
@@ -94,7 +97,7 @@ func (k Keys) Mixed(updates int) Source {
 	}
 }
 
-// Ranges reads n entries from a random key on.
+// Ranges returns a Source that reads n consecutive entries, starting at a random key.
 func (k Keys) Ranges(n int) Source {
 	return func(b []byte, rng *rand.Rand) ([]byte, Shape) {
 		first := command.Including(k.Name(rng.IntN(max(k.Count-n, 1))))

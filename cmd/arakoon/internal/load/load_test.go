@@ -17,6 +17,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -63,7 +64,7 @@ func TestTheScatteredWalkVisitsEveryKeyOnce(t *testing.T) {
 	}
 }
 
-func TestRequestsAreWhatTheProtocolSays(t *testing.T) {
+func TestSourcesEncodeValidRequests(t *testing.T) {
 	k := Keys{Count: 1000, Value: 100}
 	rng := rand.New(rand.NewPCG(1, 1))
 	frame, shape := k.Updates()(nil, rng)
@@ -85,7 +86,7 @@ func TestRequestsAreWhatTheProtocolSays(t *testing.T) {
 	require.LessOrEqual(t, r.Query.(command.RangeEntries).First.Key, k.Name(990), "a range is never cut short by the end")
 }
 
-func TestReceivePassesOverEveryShape(t *testing.T) {
+func TestReceiveDiscardsEveryShape(t *testing.T) {
 	f := startFake(t, func(r wire.Request) []byte {
 		switch q := r.Query.(type) {
 		case command.Get:
@@ -103,7 +104,7 @@ func TestReceivePassesOverEveryShape(t *testing.T) {
 	require.NoError(t, err)
 	defer c.Close()
 	get := func(key string) []byte { return wire.AppendQuery(nil, wire.Consistency{}, command.Get{Key: key}) }
-	for range 2 { // nothing is left over of an answer
+	for range 2 { // the second pass fails if bytes of a response were left unread
 		require.NoError(t, c.Send(get("yes")))
 		require.NoError(t, c.Receive(Bytes))
 		require.NoError(t, c.Send(wire.AppendQuery(nil, wire.Consistency{}, command.RangeEntries{Max: -1})))
@@ -115,10 +116,10 @@ func TestReceivePassesOverEveryShape(t *testing.T) {
 		var refused *command.Error
 		require.ErrorAs(t, err, &refused)
 		require.Equal(t, command.CodeNotFound, refused.Code)
-		require.False(t, leaves(err))
+		require.False(t, needsReconnect(err))
 	}
-	require.True(t, leaves(errors.New("broken")))
-	require.True(t, leaves(&command.Error{Code: command.CodeNotMaster}))
+	require.True(t, needsReconnect(errors.New("broken")))
+	require.True(t, needsReconnect(&command.Error{Code: command.CodeNotMaster}))
 }
 
 func TestBatchesWriteEveryKeyOnce(t *testing.T) {
@@ -143,8 +144,7 @@ func TestBatchesEndAtTheFirstRefusal(t *testing.T) {
 	require.Zero(t, b.Done())
 }
 
-// TestClosedClientsFollowTheMaster has a node that refuses after a while, and one
-// that takes over.
+// The first node stops being the master after 100 requests, and the second takes over.
 func TestClosedClientsFollowTheMaster(t *testing.T) {
 	var served atomic.Int64
 	second := startFake(t, ok)
@@ -177,8 +177,8 @@ func TestClosedClientsFollowTheMaster(t *testing.T) {
 	require.Error(t, win.Why)
 }
 
-// TestOpenCountsFromWhenARequestWasDue has a node that stays silent for a while:
-// what was due meanwhile has waited, though it was sent at once in the end.
+// The node stalls at the first request. Requests that become due during the stall must include
+// their waiting time in their latency, even though they are sent later.
 func TestOpenCountsFromWhenARequestWasDue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const silence = 200 * time.Millisecond
@@ -212,9 +212,9 @@ func TestOpenCountsFromWhenARequestWasDue(t *testing.T) {
 			cancel()
 			client.Close()
 		}()
-		require.NoError(t, l.session(ctx, client))
-		// Time stands still but for the silence: request n is due at n ms, and answered
-		// at the end of the silence, or at once.
+		require.NoError(t, l.serve(ctx, client))
+		// The clock is simulated. Request n is due at n ms, and its response arrives immediately
+		// or at the end of the stall.
 		win := rec.Take()
 		require.EqualValues(t, 400, win.Acked)
 		require.InDelta(t, silence.Seconds(), win.Max().Seconds(), 0.001)
@@ -224,8 +224,8 @@ func TestOpenCountsFromWhenARequestWasDue(t *testing.T) {
 	})
 }
 
-// TestOpenSendsOnAfterALostConnection loses what is under way, and nothing else.
-func TestOpenSendsOnAfterALostConnection(t *testing.T) {
+// Only the requests in flight are lost with a connection.
+func TestOpenContinuesAfterALostConnection(t *testing.T) {
 	var served atomic.Int64
 	f := startFake(t, func(wire.Request) []byte {
 		if served.Add(1) == 50 {
@@ -246,8 +246,7 @@ func TestOpenSendsOnAfterALostConnection(t *testing.T) {
 	require.Less(t, win.Failed, int64(300))
 }
 
-// TestACollapseIsFollowedToItsEnd has a node that answers with frames.
-func TestACollapseIsFollowedToItsEnd(t *testing.T) {
+func TestCollapseReadsAllProgressFrames(t *testing.T) {
 	var frames []byte
 	frames = wire.AppendInt32(wire.AppendOK(frames), 3)
 	for range 3 {
@@ -265,4 +264,62 @@ func TestACollapseIsFollowedToItsEnd(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 3, steps)
 	require.Zero(t, c.r.Buffered())
+}
+
+func TestClosedEndsWhenNoMasterIsFound(t *testing.T) {
+	notFound := errors.New("not found")
+	router := NewRouter(func(context.Context) (string, error) { return "", notFound })
+	w := Closed{Router: router, Clients: 4, Recorder: NewRecorder()}
+	require.ErrorIs(t, w.Run(t.Context()), notFound)
+	_, err := w.Measure(t.Context(), time.Hour, time.Hour, nil)
+	require.ErrorIs(t, err, notFound)
+}
+
+func TestMeasureDoesNotWaitForAStalledNode(t *testing.T) {
+	release := make(chan struct{})
+	defer close(release)
+	f := startFake(t, func(wire.Request) []byte {
+		<-release
+		return nil
+	})
+	w := Closed{Router: f.router(), Cluster: "c", Clients: 2, Source: Keys{Count: 10}.Updates()}
+	called := false
+	window, err := w.Measure(t.Context(), time.Millisecond, 20*time.Millisecond, func() { called = true })
+	require.NoError(t, err)
+	require.True(t, called)
+	require.Zero(t, window.Acked)
+	require.Zero(t, w.Recorder.Take().Failed, "cancelled requests are not failures")
+}
+
+func TestConnStoreDecodesResponses(t *testing.T) {
+	stored := []command.Entry{{Key: "a", Value: []byte("1")}, {Key: "b", Value: []byte("2")}}
+	f := startFake(t, func(r wire.Request) []byte {
+		switch q := r.Query.(type) {
+		case command.Get:
+			if q.Key != "a" {
+				return wire.AppendError(nil, command.CodeNotFound, q.Key)
+			}
+			return wire.AppendAnswer(nil, wire.OpGet, command.Answer{Value: stored[0].Value})
+		case command.RangeEntries:
+			return wire.AppendAnswer(nil, wire.OpRangeEntries, command.Answer{Entries: stored})
+		default:
+			return wire.AppendOK(nil)
+		}
+	})
+	ctx := t.Context()
+	conn, err := Dial(ctx, certs.Dialer{}, f.l.Addr().String(), "c")
+	require.NoError(t, err)
+	defer conn.Close()
+	store := &ConnStore{Conn: conn}
+
+	require.NoError(t, store.Set(ctx, "a", []byte("1")))
+	value, err := store.Get(ctx, "a")
+	require.NoError(t, err)
+	require.Equal(t, "1", string(value))
+	_, err = store.Get(ctx, "c")
+	require.ErrorIs(t, err, client.ErrNotFound)
+	entries, err := store.Between(ctx, "a", "b")
+	require.NoError(t, err)
+	require.Equal(t, []client.Entry{{Key: "a", Value: []byte("1")}, {Key: "b", Value: []byte("2")}}, entries)
+	require.NoError(t, store.SetAll(ctx, entries))
 }

@@ -8,13 +8,14 @@ import (
 	"time"
 )
 
-// Open sends requests at a rate, whatever the answers do. Arrival n is due at the
-// start plus n/Rate, on connection n modulo Conns; its latency counts from then.
+// Open describes an open-loop load, which sends requests at a fixed rate regardless of the
+// responses. Request n is due n/Rate seconds after the start and is sent on connection n modulo
+// Conns. Its latency is measured from the time at which it was due.
 type Open struct {
 	Router   *Router
-	Cluster  string
+	Cluster  string // the cluster ID
 	Conns    int
-	Rate     float64 // per second
+	Rate     float64 // requests per second
 	Source   Source
 	Seed     uint64
 	Recorder *Recorder
@@ -22,48 +23,67 @@ type Open struct {
 	start time.Time
 }
 
-// How much may wait for answers on one connection, and how much is written
-// together when the sender is late.
 const (
-	openWindow = 1 << 14
-	openBurst  = 256
+	openWindow = 1 << 14 // the most requests in flight on one connection
+	openBurst  = 256     // the most overdue requests in one write
 )
 
-// Run sends until ctx ends. What is lost with a connection counts as failed.
+// Run sends requests until ctx ends, and then returns nil. Requests that are lost with a connection
+// count as failed. Run returns an error if the Router fails to find a master.
 func (w *Open) Run(ctx context.Context) error {
 	w.start = time.Now()
 	var wg sync.WaitGroup
 	errs := make([]error, w.Conns)
 	for i := range w.Conns {
 		l := lane{w: w, id: i, rng: rand.New(rand.NewPCG(w.Seed, uint64(i)))}
-		wg.Go(func() { errs[i] = sessions(ctx, w.Router, w.Cluster, func(c *Conn) error { return l.session(ctx, c) }) })
+		wg.Go(func() { errs[i] = l.run(ctx) })
 	}
 	wg.Wait()
 	return errors.Join(errs...)
 }
 
-// lane is what one connection after the other sends.
+// lane is the share of an Open load that is sent on one connection, or on its replacements.
 type lane struct {
 	w    *Open
 	id   int
 	rng  *rand.Rand
-	next int // how many arrivals of this lane were sent
+	next int // the number of requests that this lane has sent
 }
 
-// due is when the lane's k-th arrival is due.
+func (l *lane) run(ctx context.Context) error {
+	s := session{router: l.w.Router, cluster: l.w.Cluster}
+	defer s.close()
+	for ctx.Err() == nil {
+		err := s.connect(ctx)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if l.serve(ctx, s.conn) != nil {
+			s.lose()
+		} else {
+			s.close()
+		}
+	}
+	return nil
+}
+
+// due returns the time at which the lane's k-th request is due.
 func (l *lane) due(k int) time.Time {
 	n := float64(k*l.w.Conns + l.id)
 	return l.w.start.Add(time.Duration(n / l.w.Rate * float64(time.Second)))
 }
 
-// arrival is a request on its way.
+// arrival is a request in flight.
 type arrival struct {
 	due   time.Time
 	shape Shape
 }
 
-// session sends on one connection until it breaks or ctx ends.
-func (l *lane) session(ctx context.Context, c *Conn) error {
+// serve sends requests on one connection until it fails or ctx ends.
+func (l *lane) serve(ctx context.Context, c *Conn) error {
 	sent := make(chan arrival, openWindow)
 	broken := make(chan struct{})
 	received := make(chan error, 1)
@@ -71,7 +91,8 @@ func (l *lane) session(ctx context.Context, c *Conn) error {
 		err := l.receive(ctx, c, sent)
 		c.Close()
 		close(broken)
-		for range sent { // what was sent and will never be answered
+		// The remaining requests will never get a response.
+		for range sent {
 			if ctx.Err() == nil {
 				l.w.Recorder.Fail(l.id, 1, err)
 			}
@@ -83,7 +104,7 @@ func (l *lane) session(ctx context.Context, c *Conn) error {
 	return <-received
 }
 
-// send writes what is due, as it becomes due.
+// send writes each request when it becomes due.
 func (l *lane) send(ctx context.Context, c *Conn, sent chan<- arrival, broken <-chan struct{}) {
 	var requests []byte
 	timer := time.NewTimer(0)
@@ -111,13 +132,13 @@ func (l *lane) send(ctx context.Context, c *Conn, sent chan<- arrival, broken <-
 			}
 		}
 		if c.Send(requests) != nil {
-			c.Close() // the receiver says why
+			c.Close() // receive reports the error
 			return
 		}
 	}
 }
 
-// receive takes the answers in the order of the requests.
+// receive reads the responses, which arrive in the order of the requests.
 func (l *lane) receive(ctx context.Context, c *Conn, sent <-chan arrival) error {
 	for a := range sent {
 		err := c.Receive(a.shape)
@@ -129,7 +150,7 @@ func (l *lane) receive(ctx context.Context, c *Conn, sent <-chan arrival) error 
 			return nil
 		}
 		l.w.Recorder.Fail(l.id, 1, err)
-		if leaves(err) {
+		if needsReconnect(err) {
 			return err
 		}
 	}

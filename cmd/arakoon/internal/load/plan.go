@@ -13,36 +13,37 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// Plan is what "arakoon bench" is asked for: loads, one after the other, on keys that it makes and removes.
+// Plan holds the parameters of "arakoon bench", which creates keys, runs one verified load after
+// another on them, and removes them.
 type Plan struct {
 	Kinds            []Kind
 	Clients, Batch   int
 	Keys, ValueBytes int
-	Separate         bool          // each client has a connection of its own
-	Prefix           string        // of all keys; a random part follows it
-	Duration         time.Duration // of each load
-	Timeout          time.Duration // for which the cluster may answer nobody
+	Separate         bool          // gives each client its own connection
+	Prefix           string        // the prefix of all keys, to which a random part is appended
+	Duration         time.Duration // the length of each load
+	Timeout          time.Duration // a load fails if no request succeeds for this long
 	Progress         func(line string)
 }
 
-// Result is what the clients of one load have seen.
+// Result holds the measurements of one load.
 type Result struct {
 	Kind Kind
 	Window
 }
 
-// The bounds of a Plan.
+// The limits of a Plan.
 const (
 	maxClients = 1000
-	// maxSeparate leaves room for others: a client has two connections, and a node takes 1,024 of all.
+	// maxSeparate leaves connections for other users. Each client opens two, and a node accepts 1,024.
 	maxSeparate    = 256
 	maxKeys        = 1_000_000
 	maxPrefixBytes = 256
 	maxDataBytes   = 1 << 30
-	maxFlightBytes = 256 << 20 // of all requests and answers under way
+	maxFlightBytes = 256 << 20 // the total size of the requests and responses in flight
 )
 
-// Check says in the words of the command line what is wrong with the Plan.
+// Check validates the Plan. Its errors name the flags of the command.
 func (p *Plan) Check() error {
 	for _, k := range p.Kinds {
 		if !slices.Contains([]Kind{Updates, Reads, Mixed, Sequences, Ranges}, k) {
@@ -72,14 +73,18 @@ func (p *Plan) Check() error {
 }
 
 func (p *Plan) checkSizes() error {
-	const overhead = 64 // bytes of an entry beside prefix and value
-	entry, clients, batch := int64(len(p.Prefix)+p.ValueBytes+overhead), int64(p.Clients), int64(1)
+	const overhead = 64 // bytes per entry in addition to the prefix and the value
+	entry := int64(len(p.Prefix) + p.ValueBytes + overhead)
+	clients := int64(p.Clients)
+	batch := int64(1)
 	needed := clients
 	if slices.Contains(p.Kinds, Ranges) {
-		batch, needed = int64(p.Batch), max(clients, int64(p.Batch))
+		batch = int64(p.Batch)
+		needed = max(clients, batch)
 	}
 	if slices.Contains(p.Kinds, Sequences) {
-		batch, needed = int64(p.Batch), clients*int64(p.Batch)
+		batch = int64(p.Batch)
+		needed = clients * batch
 	}
 	switch {
 	case int64(p.Keys) < needed:
@@ -94,16 +99,17 @@ func (p *Plan) checkSizes() error {
 	return nil
 }
 
-// Execute carries out a Plan that Check has passed. connect makes a new client. The results are what was measured until
-// the end, an error, or the end of ctx. In each case the keys are removed; if that fails, leftover is their prefix.
+// Execute runs a Plan that has passed Check. It calls connect for each client of the library that
+// it needs. After an error or the end of ctx it returns the results measured so far. It always
+// tries to remove its keys, and returns their prefix as leftover if that fails.
 func (p *Plan) Execute(ctx context.Context, connect func() (*client.Client, error)) (results []Result, leftover string, err error) {
 	c, err := connect()
 	if err != nil {
 		return nil, "", err
 	}
-	defer func() { _ = c.Close() }() // every answer has been read
+	defer func() { _ = c.Close() }() // no request is in flight
 	prefix := fmt.Sprintf("%s%016x/", p.Prefix, rand.Uint64())
-	// This removes nothing. It keeps a user that couldn't remove the keys from writing any.
+	// There are no keys yet. This checks that the user may remove keys before any are written.
 	if err := p.remove(ctx, c, prefix); err != nil {
 		return nil, "", fmt.Errorf("nothing was written: trying the right to remove its own keys: %w", err)
 	}
@@ -115,7 +121,8 @@ func (p *Plan) Execute(ctx context.Context, connect func() (*client.Client, erro
 	return results, "", err
 }
 
-// remove goes on through a change of master: doing it twice is harmless.
+// remove deletes all keys with the prefix. It retries after a change of master, which is safe
+// because the deletion is idempotent.
 func (p *Plan) remove(ctx context.Context, c *client.Client, prefix string) error {
 	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
 	defer cancel()
@@ -133,7 +140,7 @@ func (p *Plan) measureAll(ctx context.Context, d *Data, first Store, connect fun
 		if err != nil {
 			return nil, err
 		}
-		defer func() { _ = c.Close() }() // every answer has been read
+		defer func() { _ = c.Close() }() // no request is in flight
 		stores = append(stores, Arakoon{c})
 	}
 	p.Progress(fmt.Sprintf("writing %d keys", p.Keys))
@@ -156,12 +163,14 @@ func (p *Plan) measureAll(ctx context.Context, d *Data, first Store, connect fun
 func (p *Plan) measure(ctx context.Context, d *Data, kind Kind, stores []Store) (Result, error) {
 	const step = 500 * time.Millisecond
 	run := d.Start(ctx, Load{Kind: kind, Clients: p.Clients, Batch: p.Batch, Timeout: p.Timeout}, stores...)
-	began, before := time.Now(), run.Total()
+	began := time.Now()
+	before := run.Total()
 	for left := p.Duration; left > 0 && run.Wait(ctx, min(left, step)); left = p.Duration - time.Since(began) {
 		took := time.Since(began).Seconds()
 		p.Progress(fmt.Sprintf("%s: %.0f of %.0f s, %.0f per second", kind, took, p.Duration.Seconds(), float64(run.Total()-before)/took))
 	}
-	for run.Total() == before && run.Wait(ctx, time.Millisecond) { // a row without any answer would say nothing
+	// Continue until the first response, because a result without any would be meaningless.
+	for run.Total() == before && run.Wait(ctx, time.Millisecond) {
 	}
 	r := Result{Kind: kind, Window: run.Take()}
 	return r, cmp.Or(run.Stop(), ctx.Err())

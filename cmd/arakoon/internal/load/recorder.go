@@ -1,4 +1,3 @@
-// Package load counts what the clients of a load see: answers, their latencies, failures and stalls.
 package load
 
 import (
@@ -9,35 +8,35 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// The range of latencies, in microseconds, and how exact they are kept.
 const (
-	longestMicros = 300_000_000
-	digits        = 3
+	longestMicros = 300_000_000 // the highest latency that is recorded exactly
+	digits        = 3           // significant digits of a recorded latency
 	shards        = 16
 )
 
-// Recorder takes in what many clients saw, and gives it away window by window.
+// Recorder collects the outcomes of the requests of many clients, and returns them one Window at a
+// time. It is safe for concurrent use.
 type Recorder struct {
 	shards  [shards]shard
 	base    time.Time
-	lastAck atomic.Int64 // nanoseconds since base
-	longest atomic.Int64 // between two acknowledgements, nanoseconds
+	lastAck atomic.Int64 // the time of the last success, in nanoseconds since base
+	longest atomic.Int64 // the longest time between two successes in this window, in nanoseconds
 	total   atomic.Int64
 
 	mu    sync.Mutex
-	since time.Time // the window's begin
+	since time.Time // the start of the current window
 }
 
-// shard keeps clients from waiting for each other.
+// shard holds the outcomes of a subset of the clients, which reduces lock contention.
 type shard struct {
 	mu     sync.Mutex
 	hist   *hdrhistogram.Histogram
 	failed int64
-	first  error // the first failure's reason
-	_      [64]byte
+	first  error    // the error of the first failure
+	_      [64]byte // prevents false sharing
 }
 
-// NewRecorder begins the first window.
+// NewRecorder returns a Recorder whose first window starts now.
 func NewRecorder() *Recorder {
 	now := time.Now()
 	r := &Recorder{base: now, since: now}
@@ -49,19 +48,19 @@ func NewRecorder() *Recorder {
 
 func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(1, longestMicros, digits) }
 
-// Ack notes that client's request was answered well, now, after a latency.
+// Ack records that a request of the numbered client has just succeeded with the given latency.
 func (r *Recorder) Ack(client int, latency time.Duration) {
 	now := int64(time.Since(r.base))
 	atomicMax(&r.longest, now-r.lastAck.Swap(now))
-	defer r.total.Add(1) // last, so that what Total has counted is in a Window
+	defer r.total.Add(1) // last, so that every request in Total is also in a Window
 	s := &r.shards[client%shards]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// What is longer than the histogram's range counts as its end.
+	// A latency beyond the range of the histogram is recorded as the maximum.
 	_ = s.hist.RecordValue(min(max(latency.Microseconds(), 1), longestMicros))
 }
 
-// Fail notes that n requests of a client were not answered well.
+// Fail records that n requests of the numbered client have failed with the error why.
 func (r *Recorder) Fail(client int, n int64, why error) {
 	s := &r.shards[client%shards]
 	s.mu.Lock()
@@ -72,7 +71,7 @@ func (r *Recorder) Fail(client int, n int64, why error) {
 	}
 }
 
-// Total is how many requests were answered well since the Recorder was made.
+// Total returns the number of successful requests since the Recorder was created.
 func (r *Recorder) Total() int64 { return r.total.Load() }
 
 func atomicMax(a *atomic.Int64, v int64) {
@@ -80,17 +79,17 @@ func atomicMax(a *atomic.Int64, v int64) {
 	}
 }
 
-// Window is what happened in a while.
+// Window holds the measurements of one period of time.
 type Window struct {
-	Took      time.Duration
-	Latencies *hdrhistogram.Histogram // microseconds
-	Acked     int64
-	Failed    int64
-	Why       error         // of the first failure; nil if none failed
-	Stall     time.Duration // the longest time without any acknowledgement
+	Took      time.Duration           // the length of the window
+	Latencies *hdrhistogram.Histogram // in microseconds
+	Acked     int64                   // successful requests
+	Failed    int64                   // failed requests
+	Why       error                   // the error of the first failure, or nil
+	Stall     time.Duration           // the longest time without a successful request
 }
 
-// Take ends the window and begins the next one.
+// Take returns the current window and starts the next one.
 func (r *Recorder) Take() Window {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -101,7 +100,7 @@ func (r *Recorder) Take() Window {
 		r.shards[i].take(&w)
 	}
 	w.Acked = w.Latencies.TotalCount()
-	// A stall that still goes on counts in both windows.
+	// An ongoing stall counts in both windows.
 	w.Stall = max(time.Duration(r.longest.Swap(0)), now.Sub(r.base)-time.Duration(r.lastAck.Load()))
 	w.Stall = min(w.Stall, w.Took)
 	return w
@@ -116,21 +115,22 @@ func (s *shard) take(w *Window) {
 	if w.Why == nil {
 		w.Why = s.first
 	}
-	s.failed, s.first = 0, nil
+	s.failed = 0
+	s.first = nil
 }
 
-// Rate is how many requests were answered well per second.
+// Rate returns the number of successful requests per second.
 func (w *Window) Rate() float64 { return float64(w.Acked) / w.Took.Seconds() }
 
-// At is a percentile of the latency.
+// At returns the latency at a percentile between 0 and 100.
 func (w *Window) At(percent float64) time.Duration {
 	return time.Duration(w.Latencies.ValueAtQuantile(percent)) * time.Microsecond
 }
 
-// Max is the longest latency.
+// Max returns the highest latency.
 func (w *Window) Max() time.Duration { return time.Duration(w.Latencies.Max()) * time.Microsecond }
 
-// Add puts a later window behind this one.
+// Add merges a later window into w.
 func (w *Window) Add(later *Window) {
 	w.Took += later.Took
 	w.Latencies.Merge(later.Latencies)

@@ -2,86 +2,120 @@ package load
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// Run is a load under way.
+// A requester is one client of a closed loop. Its methods are called from a single goroutine.
+type requester interface {
+	// prepare does the work that must not count as latency of the next request, such as
+	// connecting. An error ends the Run.
+	prepare(ctx context.Context) error
+	// request sends one request and waits for the response.
+	request(ctx context.Context) error
+	// tolerates reports whether an error of request is only counted. Other errors end the Run.
+	tolerates(err error) bool
+	// close releases the requester's resources.
+	close()
+}
+
+// Run is a running closed-loop load. [Data.Start] and [Closed.Start] create one, and the caller
+// must end it with [Run.Stop]. Its methods are safe for concurrent use.
 type Run struct {
 	*Recorder
-	ctx      context.Context // of all requests; its cause is what has ended the Run
-	fail     context.CancelCauseFunc
-	stopping atomic.Bool
+
+	ctx      context.Context // the context of all requests
+	cancel   context.CancelFunc
+	err      atomic.Pointer[error] // the first error that ended the Run, or nil
+	stopping atomic.Bool           // set when clients must not send further requests
+	started  chan struct{}         // receives a value when a client has finished its first request
 	clients  sync.WaitGroup
 }
 
-var errStopped = errors.New("stopped")
-
-// Start starts the clients, which share the stores evenly. It returns when each has had one answer, and so
-// has its connection, or when ctx ends. The clients go on until Stop, which must be called.
-func (d *Data) Start(ctx context.Context, l Load, stores ...Store) *Run {
-	r := &Run{Recorder: NewRecorder()}
-	r.ctx, r.fail = context.WithCancelCause(context.WithoutCancel(ctx))
-	go r.watch(l.Timeout)
-	connected := make(chan struct{}, l.Clients)
-	for n := range l.Clients {
-		r.clients.Go(func() { r.serve(d.newWorker(l, stores[n%len(stores)], n), connected) })
+// startRun starts a goroutine for each client. Requests in flight are cancelled when ctx ends.
+func startRun(ctx context.Context, recorder *Recorder, clients []requester) *Run {
+	r := &Run{Recorder: recorder, started: make(chan struct{}, len(clients))}
+	r.ctx, r.cancel = context.WithCancel(ctx)
+	for id, c := range clients {
+		r.clients.Go(func() { r.loop(id, c) })
 	}
-	for range l.Clients {
-		select {
-		case <-connected:
-		case <-ctx.Done():
-		}
-	}
-	r.Take()
 	return r
 }
 
-func (r *Run) serve(w *worker, connected chan<- struct{}) {
-	ctx, cancel := context.WithCancel(r.ctx) // or all clients would contend for one channel
+func (r *Run) loop(id int, c requester) {
+	// Each client has its own context, because otherwise all would contend for one Done channel.
+	ctx, cancel := context.WithCancel(r.ctx)
 	defer cancel()
-	r.request(ctx, w)
-	connected <- struct{}{}
+	defer c.close()
+	r.step(ctx, id, c)
+	r.started <- struct{}{}
 	for !r.stopping.Load() && ctx.Err() == nil {
-		r.request(ctx, w)
+		r.step(ctx, id, c)
 	}
 }
 
-// request counts an update that a change of master has left without an answer. Any other error ends the Run.
-func (r *Run) request(ctx context.Context, w *worker) {
+// step sends one request and records its outcome.
+func (r *Run) step(ctx context.Context, id int, c requester) {
+	if err := c.prepare(ctx); err != nil {
+		r.abort(err)
+		return
+	}
 	sent := time.Now()
-	switch err := w.request(ctx); {
+	err := c.request(ctx)
+	switch {
 	case err == nil:
-		r.Ack(w.number, time.Since(sent))
-	case errors.Is(err, client.ErrOutcomeUnknown):
-		r.Fail(w.number, 1, err)
+		r.Ack(id, time.Since(sent))
+	case ctx.Err() != nil:
+		// The request was cancelled, which is not a failure of the cluster.
+	case c.tolerates(err):
+		r.Fail(id, 1, err)
 	default:
-		r.fail(err)
+		r.abort(err)
 	}
 }
 
-// watch ends a Run that gets no answers. It is cheaper than a deadline for each request.
-func (r *Run) watch(timeout time.Duration) {
-	const looks = 10
-	for silent, total := 0, int64(0); silent < looks; silent++ {
-		if !r.Wait(r.ctx, timeout/looks) {
+// abort ends the Run with an error, unless it has already ended.
+func (r *Run) abort(err error) {
+	if r.ctx.Err() == nil {
+		r.err.CompareAndSwap(nil, &err)
+		r.cancel()
+	}
+}
+
+// waitStarted waits until every client has finished its first request, or ctx ends.
+func (r *Run) waitStarted(ctx context.Context) {
+	for range cap(r.started) {
+		select {
+		case <-r.started:
+		case <-ctx.Done():
 			return
 		}
-		if now := r.Total(); now != total {
-			silent, total = -1, now
-		}
 	}
-	r.fail(fmt.Errorf("no request was answered for %v: %w", timeout, client.ErrUnavailable))
 }
 
-// Wait waits for d, and reports whether the Run and ctx have lasted so long.
+// abortOnStall ends the Run if no request succeeds for the duration of timeout. This is cheaper
+// than a deadline for each request.
+func (r *Run) abortOnStall(timeout time.Duration) {
+	const checks = 10
+	var total int64
+	for unchanged := 0; unchanged < checks; {
+		if !r.Wait(r.ctx, timeout/checks) {
+			return
+		}
+		unchanged++
+		if now := r.Total(); now != total {
+			total = now
+			unchanged = 0
+		}
+	}
+	r.abort(fmt.Errorf("no request was answered for %v: %w", timeout, client.ErrUnavailable))
+}
+
+// Wait waits for the duration d and returns true. It returns false as soon as the Run or ctx ends.
 func (r *Run) Wait(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
@@ -92,49 +126,14 @@ func (r *Run) Wait(ctx context.Context, d time.Duration) bool {
 	return false
 }
 
-// Stop waits for the requests under way, so that none is executed after what the caller does next. It
-// returns what has ended the Run before, if anything has.
+// Stop stops the clients. It waits for the requests in flight, so that none of them is executed
+// after the caller's next operation. It returns the error that ended the Run early, if any.
 func (r *Run) Stop() error {
 	r.stopping.Store(true)
 	r.clients.Wait()
-	r.fail(errStopped)
-	if err := context.Cause(r.ctx); !errors.Is(err, errStopped) {
-		return err
+	r.cancel()
+	if err := r.err.Load(); err != nil {
+		return *err
 	}
 	return nil
-}
-
-// Fill writes each key once. After an error, and when ctx ends, it still waits for the updates under way:
-// each for the timeout at most.
-func (d *Data) Fill(ctx context.Context, s Store, timeout time.Duration) error {
-	return d.inParts(ctx, s, timeout, func(ctx context.Context, w *worker, first, n int) error {
-		for i := range n {
-			w.indexes = append(w.indexes, first+i)
-		}
-		return w.write(ctx, w.indexes)
-	})
-}
-
-// Verify reads each key once: a lost update is an ErrWrong.
-func (d *Data) Verify(ctx context.Context, s Store, timeout time.Duration) error {
-	return d.inParts(ctx, s, timeout, func(ctx context.Context, w *worker, first, n int) error { return w.between(ctx, first, n) })
-}
-
-// inParts does something with all keys, in parts that fit into one request of any store.
-func (d *Data) inParts(ctx context.Context, s Store, timeout time.Duration, do func(ctx context.Context, w *worker, first, n int) error) error {
-	const partKeys, partBytes, atOnce = 100, 1 << 20, 8
-	size := max(1, min(partKeys, partBytes/d.valueBytes))
-	parts, going := errgroup.WithContext(ctx)
-	parts.SetLimit(atOnce)
-	for first := 0; first < len(d.keys) && going.Err() == nil; first += size {
-		parts.Go(func() error {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
-			defer cancel()
-			return do(ctx, d.newWorker(Load{Kind: Sequences}, s, 0), first, min(size, len(d.keys)-first))
-		})
-	}
-	if err := parts.Wait(); err != nil {
-		return err
-	}
-	return ctx.Err()
 }

@@ -16,12 +16,12 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// memory is a Store with the flaws that a test gives it.
+// memory is an in-memory Store with optional faults.
 type memory struct {
 	mu      sync.Mutex
 	values  map[string][]byte
-	forgets bool                                // it acknowledges updates, and drops them
-	spoil   func([]client.Entry) []client.Entry // what it reads
+	forgets bool                                // acknowledge updates without applying them
+	spoil   func([]client.Entry) []client.Entry // modifies the results of reads
 }
 
 func (m *memory) Close() error { return nil }
@@ -70,7 +70,7 @@ func filled(t *testing.T) (*Data, *memory) {
 	return d, m
 }
 
-// drive returns what a load ends with: by itself, or after a thousand answers.
+// drive runs a load until it fails or has had 1,000 responses, and returns its error.
 func drive(t *testing.T, d *Data, kind Kind, s Store) error {
 	run := d.Start(t.Context(), Load{Kind: kind, Clients: 4, Batch: 5, Timeout: time.Hour}, s)
 	for run.Total() < 1000 && run.Wait(t.Context(), time.Millisecond) {
@@ -111,7 +111,7 @@ func TestWrongAnswersAreNoticed(t *testing.T) {
 	}
 }
 
-// silent never answers an update.
+// silent is a Store that never responds to Set.
 type silent struct{ Store }
 
 func (silent) Set(ctx context.Context, _ string, _ []byte) error {
@@ -123,6 +123,17 @@ func TestASilentStoreEndsTheRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, m := filled(t)
 		require.ErrorContains(t, drive(t, d, Updates, silent{m}), "no request was answered for 1h")
-		require.NoError(t, d.Verify(t.Context(), m, time.Hour), "an update without an answer need not be there")
+		require.NoError(t, d.Verify(t.Context(), m, time.Hour), "an unacknowledged update may be missing")
 	})
+}
+
+func TestCheckValueAcceptsOnlyWrittenValues(t *testing.T) {
+	d, m := filled(t)
+	first, second := d.keys[0].name, d.keys[1].name
+	old := m.values[first]
+	require.NoError(t, d.Fill(t.Context(), m, time.Hour))
+	require.NoError(t, d.CheckValue(first, old))
+	require.NoError(t, d.CheckValue(first, m.values[first]))
+	require.ErrorIs(t, d.CheckValue(second, old), ErrWrong)
+	require.ErrorIs(t, d.CheckValue("unknown", old), ErrWrong)
 }

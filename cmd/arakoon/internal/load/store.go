@@ -3,24 +3,28 @@ package load
 import (
 	"context"
 
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Store is a client of what is measured, for any number of goroutines. Reads are consistent.
+// Store is a client of the database under a verified load. Its reads must be linearizable. It must
+// be safe for concurrent use if several clients of a load share it.
 type Store interface {
 	Set(ctx context.Context, key string, value []byte) error
-	// SetAll stores the entries in one atomic update. No key is among them twice.
+	// SetAll stores the entries in one atomic update. The keys are distinct.
 	SetAll(ctx context.Context, entries []client.Entry) error
+	// Get returns client.ErrNotFound if the key does not exist.
 	Get(ctx context.Context, key string) ([]byte, error)
 	// Between returns the entries from first to last, both included.
 	Between(ctx context.Context, first, last string) ([]client.Entry, error)
 	Close() error
 }
 
-// Arakoon is the Store of a cluster of ours.
+// Arakoon is a Store that uses the client library. It is safe for concurrent use.
 type Arakoon struct{ *client.Client }
 
-// SetAll applies a sequence.
+// SetAll applies the entries as one sequence.
 func (a Arakoon) SetAll(ctx context.Context, entries []client.Entry) error {
 	s := client.NewSequence()
 	for _, e := range entries {
@@ -29,10 +33,68 @@ func (a Arakoon) SetAll(ctx context.Context, entries []client.Entry) error {
 	return a.Apply(ctx, s)
 }
 
-// Get reads at the master.
+// Get reads a key at the master.
 func (a Arakoon) Get(ctx context.Context, key string) ([]byte, error) { return a.Client.Get(ctx, key) }
 
-// Between reads at the master.
+// Between reads a range at the master.
 func (a Arakoon) Between(ctx context.Context, first, last string) ([]client.Entry, error) {
 	return a.RangeEntries(ctx, client.Including(first), client.Including(last), -1)
+}
+
+// ConnStore is a Store that uses one raw connection to the master. It does not reconnect, it
+// ignores contexts, and it is not safe for concurrent use.
+type ConnStore struct {
+	Conn  *Conn
+	frame []byte // reused for each request
+}
+
+// Set sets one key.
+func (s *ConnStore) Set(_ context.Context, key string, value []byte) error {
+	return s.update(command.Set{Key: key, Value: value}, wire.OpSet)
+}
+
+// SetAll applies the entries as one sequence.
+func (s *ConnStore) SetAll(_ context.Context, entries []client.Entry) error {
+	var sequence command.Sequence
+	for _, e := range entries {
+		sequence.Updates = append(sequence.Updates, command.Set{Key: e.Key, Value: e.Value})
+	}
+	return s.update(sequence, wire.OpSequence)
+}
+
+// Get reads one key.
+func (s *ConnStore) Get(_ context.Context, key string) ([]byte, error) {
+	reply, err := s.query(command.Get{Key: key}, wire.OpGet)
+	if reply.Err != nil && reply.Err.Code == command.CodeNotFound {
+		return nil, client.ErrNotFound
+	}
+	return reply.Bytes, err
+}
+
+// Between reads a range.
+func (s *ConnStore) Between(_ context.Context, first, last string) ([]client.Entry, error) {
+	query := command.RangeEntries{First: command.Including(first), Last: command.Including(last), Max: -1}
+	reply, err := s.query(query, wire.OpRangeEntries)
+	entries := make([]client.Entry, len(reply.Entries))
+	for i, e := range reply.Entries {
+		entries[i] = client.Entry{Key: e.Key, Value: e.Value}
+	}
+	return entries, err
+}
+
+// Close closes the connection.
+func (s *ConnStore) Close() error {
+	s.Conn.Close()
+	return nil
+}
+
+func (s *ConnStore) update(u command.Update, op wire.Op) error {
+	s.frame = wire.AppendUpdate(s.frame[:0], u)
+	_, err := s.Conn.call(s.frame, op)
+	return err
+}
+
+func (s *ConnStore) query(q command.Query, op wire.Op) (wire.Reply, error) {
+	s.frame = wire.AppendQuery(s.frame[:0], wire.Consistency{}, q)
+	return s.Conn.call(s.frame, op)
 }

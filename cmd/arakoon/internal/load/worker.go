@@ -10,36 +10,37 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// Kind says what clients ask. Each key is as likely as any other.
+// Kind is the type of the requests of a verified load. Keys are chosen uniformly.
 type Kind string
 
-// The kinds.
+// The kinds of load.
 const (
 	Updates   Kind = "updates"   // set one key
 	Reads     Kind = "reads"     // get one key
-	Mixed     Kind = "mixed"     // one update in mixedEvery requests, and reads
-	Sequences Kind = "sequences" // set Batch keys, far from each other
-	Ranges    Kind = "ranges"    // get Batch keys that follow each other
+	Mixed     Kind = "mixed"     // one update for every nine reads
+	Sequences Kind = "sequences" // set Batch keys that are far apart
+	Ranges    Kind = "ranges"    // get Batch consecutive keys
 )
 
 const mixedEvery = 10
 
-// Load is what is asked of a store. The Data must have Batch keys at least, and so many for each client that writes.
+// Load describes a verified load. The Data must have at least Batch keys for Ranges, Clients keys
+// for a kind that writes, and Clients*Batch keys for Sequences.
 type Load struct {
 	Kind    Kind
 	Clients int
-	Batch   int           // keys of a sequence or a range
-	Timeout time.Duration // for which the store may answer nobody
+	Batch   int           // keys per sequence or range
+	Timeout time.Duration // the load fails if no request succeeds for this long
 }
 
-// worker is one client.
+// worker is the requester of a verified load.
 type worker struct {
 	Load
 	data   *Data
 	store  Store
-	number int // from 0; it writes the keys number, number+Clients, ...
+	number int // the worker writes the keys number, number+Clients, and so on
 
-	// These are used again by each request.
+	// These buffers are reused for each request.
 	indexes []int
 	entries []client.Entry
 	oldest  []uint64
@@ -50,7 +51,13 @@ func (d *Data) newWorker(l Load, s Store, number int) *worker {
 	return &worker{Load: l, data: d, store: s, number: number, values: make([]byte, 0, d.valueBytes+8)}
 }
 
-// request sends one request and verifies its answer.
+func (w *worker) prepare(context.Context) error { return nil }
+
+func (w *worker) tolerates(err error) bool { return errors.Is(err, client.ErrOutcomeUnknown) }
+
+func (w *worker) close() {}
+
+// request sends one request and verifies the response.
 func (w *worker) request(ctx context.Context) error {
 	switch keys := len(w.data.keys); {
 	case w.Kind == Ranges:
@@ -64,22 +71,25 @@ func (w *worker) request(ctx context.Context) error {
 	}
 }
 
-// pick chooses n of the worker's own keys: one from each n-th of them.
+// pick divides the worker's own keys into n parts and chooses one key from each.
 func (w *worker) pick(n int) []int {
 	own := (len(w.data.keys) - w.number + w.Clients - 1) / w.Clients
 	w.indexes = w.indexes[:0]
 	for part := range n {
-		from, to := int(int64(part)*int64(own)/int64(n)), int(int64(part+1)*int64(own)/int64(n))
+		from := int(int64(part) * int64(own) / int64(n))
+		to := int(int64(part+1) * int64(own) / int64(n))
 		w.indexes = append(w.indexes, w.number+w.Clients*(from+rand.IntN(to-from)))
 	}
 	return w.indexes
 }
 
-// write gives each of the keys its next version.
+// write sets each of the keys to its next version.
 func (w *worker) write(ctx context.Context, indexes []int) (err error) {
-	w.entries, w.values = w.entries[:0], w.values[:0]
+	w.entries = w.entries[:0]
+	w.values = w.values[:0]
 	for _, i := range indexes {
-		k, begin := &w.data.keys[i], len(w.values)
+		k := &w.data.keys[i]
+		begin := len(w.values)
 		w.values = w.data.appendValue(w.values, i, k.sent.Add(1))
 		w.entries = append(w.entries, client.Entry{Key: k.name, Value: w.values[begin:]})
 	}
@@ -104,13 +114,14 @@ func (w *worker) get(ctx context.Context, i int) error {
 	value, err := w.store.Get(ctx, k.name)
 	if errors.Is(err, client.ErrNotFound) {
 		return fmt.Errorf("%w: key %q is missing", ErrWrong, k.name)
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
 	return w.data.verify(i, oldest, value, w.values)
 }
 
-// between reads n keys from the first on.
+// between reads and verifies n consecutive keys, starting at the index first.
 func (w *worker) between(ctx context.Context, first, n int) error {
 	keys := w.data.keys[first : first+n]
 	w.oldest = w.oldest[:0]

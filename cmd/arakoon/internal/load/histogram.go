@@ -6,13 +6,15 @@ import (
 	"time"
 )
 
-// Bucket is a line of a histogram: the answers that took longer than those of the line before.
+// Bucket is one line of a histogram. It counts the responses with a latency of at most UpToMicros
+// that are not in an earlier bucket.
 type Bucket struct {
 	UpToMicros int64 `json:"up_to_us"`
 	Count      int64 `json:"count"`
 }
 
-// Histogram has buckets that end at 1, 2, 5, 10, 20, ... microseconds, from the first to the last with an answer.
+// Histogram returns buckets that end at 1, 2, 5, 10, 20, ... microseconds. Empty buckets at both
+// ends are omitted.
 func (r *Result) Histogram() (buckets []Bucket) {
 	end := int64(1)
 	for _, bar := range r.Latencies.Distribution() {
@@ -41,7 +43,7 @@ func nextEnd(end int64) int64 {
 	return end * 2
 }
 
-// Bars draws the histogram, a line for each bucket.
+// Bars formats the histogram as text, with one line per bucket.
 func (r *Result) Bars() string {
 	const width = 40
 	var b strings.Builder

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAHistogramHasEachAnswerInItsBucket(t *testing.T) {
+func TestHistogramCountsEachResponseInItsBucket(t *testing.T) {
 	recorder := NewRecorder()
 	for _, micros := range []time.Duration{51, 100, 101, 900, 4999} {
 		recorder.Ack(0, micros*time.Microsecond)
