@@ -50,7 +50,7 @@ func Local() ReadOption { return readOption{Strictness: wire.NoGuarantees} }
 
 // AtLeast lets any node answer that has applied the log up to s.
 //
-//tidy:allow words because Arakoon's protocol calls it so
+//archcheck:allow words because Arakoon's protocol calls it so
 func AtLeast(s Stamp) ReadOption {
 	return readOption{Strictness: wire.AtLeast, Stamp: int64(s)}
 }

@@ -41,7 +41,7 @@ type Strictness uint8
 const (
 	Consistent   Strictness = iota // the newest chosen state: only the master may answer
 	NoGuarantees                   // the local state of any node, however stale
-	//tidy:allow words because Arakoon's protocol calls it so
+	//archcheck:allow words because Arakoon's protocol calls it so
 	AtLeast // any node that has applied the log up to a stamp
 )
 

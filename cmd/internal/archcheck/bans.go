@@ -54,7 +54,10 @@ var bannedFuncs = []struct {
 
 // pure reports whether the file belongs to one of the pureTrees.
 func (s *source) pure() bool {
-	return !below(s.Dir(), simtest) && slices.ContainsFunc(pureTrees, func(d string) bool { return below(s.Dir(), d) })
+	if below(s.Dir(), simtest) || below(s.Dir(), simCLI) || below(s.Dir(), mutantSwitches) {
+		return false
+	}
+	return slices.ContainsFunc(pureTrees, func(d string) bool { return below(s.Dir(), d) })
 }
 
 func checkBans(s *source) []finding {
@@ -206,7 +209,10 @@ func checkTestHabits(s *source) []finding {
 			return true
 		}
 		skips := slices.Contains([]string{"Skip", "Skipf", "SkipNow"}, sel.Sel.Name) && len(x.Name) <= 2
-		if skips || x.Name == "testing" && sel.Sel.Name == "Short" {
+		// End-to-end tests have a short form. They skip only through their harness, which turns
+		// a skip into a failure in the nightly run.
+		shortens := x.Name == "testing" && sel.Sel.Name == "Short" && !below(s.Dir(), e2eTests)
+		if skips || shortens {
 			all = append(all, s.at(n.Pos(), "noskip", "%s.%s: a test that doesn't run guards nothing", x.Name, sel.Sel.Name)...)
 		}
 		return true

@@ -18,6 +18,9 @@ var citations = []struct {
 	{regexp.MustCompile(`\b(Test[A-Z]\w*)`), (*cited).test},
 	{regexp.MustCompile(`\b([A-Z]{0,2}MUT_\w+)`), (*cited).model},
 	{regexp.MustCompile(`\]\(([^)\s]+)\)`), (*cited).link},
+	{regexp.MustCompile(`(?:^|[\s"(\x60])(?:\./)?((?:cmd|core|docs|kvstore|model|realnet|sim)(?:/[a-z][\w-]*)+)(?:$|[^\w/.*-]|[./](?:$|\W))`), (*cited).path},
+	// A make target counts as cited in quotes, in backquotes, or at the start of an indented line.
+	{regexp.MustCompile(`(?:["\x60]|^(?://\t| {4}|\$ )(?:\$ )?)make ([a-z][a-z0-9-]*)`), (*cited).target},
 	// Numbers of lists that aren't here, such as the chapters of a design.
 	{regexp.MustCompile(`\b((?:DESIGN|FAULTS|PRACTICE) \d[\d.]*|[KM]\d{1,3})\b`), nowhere},
 }
@@ -67,6 +70,15 @@ func (c *cited) test(_ *source, what string) bool {
 }
 
 func (c *cited) model(_ *source, what string) bool { return c.files[what] }
+
+// path reports whether a path from the root of the repository exists.
+func (c *cited) path(_ *source, what string) bool { return c.files[what] }
+
+// target reports whether the Makefile defines a target.
+func (c *cited) target(_ *source, what string) bool {
+	makefile := c.texts["Makefile"]
+	return makefile != nil && strings.Contains(makefile.Text, "\n"+what+":")
+}
 
 func nowhere(*cited, *source, string) bool { return false }
 

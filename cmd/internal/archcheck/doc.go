@@ -1,14 +1,17 @@
-// Command tidy holds the tree against its architecture: who imports whom, what
-// is banned below the hosts, how long files and functions may be, which words
-// may not be in it, whether what comments and documents cite is there. Each rule is
-// a line of a table with its reason; tidy_test.go runs them all over the tree and
-// shows for each that it can fail.
+// Command archcheck checks the repository against its architecture. Run it in the root directory;
+// "make lint" does so. It prints one line for each violation and exits with status 1 if there is any.
 //
-// Read imports.go first: it is the house in one table. bans.go says what keeps
-// the core deterministic, plain.go which words of ours have a better one, citations.go
-// what counts as a citation, names.go what production code may be called, limits.go and words.go the rest.
+// Each rule is a row of a table that also gives its reason, and the tests show that each rule can
+// fail. The rules are in these files:
 //
-// A line that has a good cause to break a rule says so, on it or above it:
+//	imports.go    which package may import which; start here
+//	bans.go       constructs that would make the simulated code nondeterministic
+//	packages.go   package comments, and the location of main packages
+//	citations.go  files, directories, tests, make targets and links that the text refers to
+//	limits.go     each limit in the documentation has a test
+//	words.go      text that must not be committed
 //
-//	//tidy:allow RULE because REASON
+// A line that has a good reason to break a rule carries this comment, on the line or above it:
+//
+//	//archcheck:allow RULE because REASON
 package main

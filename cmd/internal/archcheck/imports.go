@@ -20,8 +20,14 @@ type ownRule struct {
 // simtest is the third host. It is the one place below sim that has goroutines and meets realnet.
 const simtest = "sim/simtest"
 
-// etcdFront is the one package that links gRPC.
-const etcdFront = "realnet/etcd"
+// simCLI implements arakoon-sim. It starts processes and writes files, but never imports realnet.
+const simCLI = "sim/cli"
+
+// mutantSwitches is imported only by the instrumented copies that "mutate random" builds.
+const mutantSwitches = "sim/planted/mutant"
+
+// etcdPort is the one package that links gRPC.
+const etcdPort = "realnet/etcd"
 
 // ownRules is the house.
 var ownRules = []ownRule{
@@ -56,13 +62,15 @@ var ownRules = []ownRule{
 	{"sim/internal/cluster", []string{"core", "core/connorder", "core/disk", "core/disk/simdisk", "core/replica", "kvstore", "kvstore/command", "kvstore/tree", "model", "sim/internal/choice", "sim/internal/config", "sim/internal/oracle", "sim/internal/simnet", "sim/internal/workload", "sim/internal/trace", "sim/internal/rules"}, "host 1 runs production code, never the other host; it knows neither who judges it nor who replays it"},
 	{"sim/internal/watchers", []string{"kvstore", "kvstore/changefeed", "kvstore/watch", "sim/internal/choice", "sim/internal/cluster", "sim/internal/oracle", "sim/internal/trace"}, "watchers read what nodes have published, and change nothing"},
 	{"sim/internal/mvccclients", []string{"core", "kvstore", "kvstore/command", "kvstore/mvcc", "kvstore/mvcc/mvcctest", "model", "sim/internal/choice", "sim/internal/cluster", "sim/internal/oracle", "sim/internal/trace", "sim/internal/workload"}, "clients send updates and read what nodes have applied"},
-	{"sim/spectrace", []string{"core", "sim/internal/cluster", "sim/internal/config"}, "an observer of a run, which decides nothing"},
+	{"sim/spectrace", []string{"core", "sim", "sim/internal/choice", "sim/internal/cluster", "sim/internal/config"}, "an observer of a run, which decides nothing"},
 	{"sim/internal/fault", []string{"core", "core/disk/simdisk", "sim/internal/cluster", "sim/internal/config", "sim/internal/oracle", "sim/internal/simnet", "sim/internal/trace"}, "a fault strikes a cluster from outside"},
 	{"sim", []string{"core", "core/disk/simdisk", "core/replica", "core/tlog", "kvstore", "kvstore/command", "kvstore/tree", "sim/internal/choice", "sim/internal/cluster", "sim/internal/config", "sim/internal/oracle", "sim/internal/simnet", "sim/internal/workload", "sim/internal/trace", "sim/internal/fault", "sim/internal/rules", "sim/internal/watchers", "sim/internal/mvccclients"}, "checks that look into a node stand above it"},
 	{"sim/internal/replay", []string{"core", "core/disk/simdisk", "core/replica", "sim", "sim/internal/choice", "sim/internal/cluster", "sim/internal/config", "sim/internal/oracle", "sim/internal/simnet", "sim/internal/workload"}, "it runs whole clusters, again and again, and never looks into one"},
 	{"sim/internal/timeline", []string{"core", "core/frame", "kvstore/command", "model", "sim/internal/cluster", "sim/internal/config", "sim/internal/oracle", "sim/internal/simnet", "sim/internal/workload", "sim/internal/trace"}, "it listens to a run, and changes nothing"},
 	{"sim/internal/page", []string{"sim/internal/timeline"}, "it draws what a timeline has collected"},
 	{"sim/internal/scenario", []string{"core", "core/disk/simdisk", "core/replica", "core/tlog", "kvstore", "kvstore/command", "sim", "sim/internal/choice", "sim/internal/cluster", "sim/internal/config", "sim/internal/oracle", "sim/internal/trace"}, "situations are told with what a test of the simulator has"},
+	{simCLI, []string{"core", "kvstore", "model", "sim"}, "the simulator's command line drives all parts of the simulator"},
+	{mutantSwitches, nil, "any package may be instrumented, so the switches depend on none"},
 	{simtest, []string{"core", "core/disk", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/changefeed", "model", "realnet/client", "realnet/guard", "realnet/native", "realnet/wire", "sim", "sim/internal/choice", "sim/internal/cluster", "sim/internal/config", "sim/internal/oracle", "sim/internal/page", "sim/internal/simnet", "sim/internal/timeline"}, "host 3 puts the client and production's service for clients in front of a simulated cluster"},
 	{simtest + "/examples", []string{"realnet/client"}, "a recipe is what an application would write"},
 	{"realnet/address", nil, "clients read addresses, too"},
@@ -80,7 +88,7 @@ var ownRules = []ownRule{
 	{"realnet/native", []string{"core", "core/connorder", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "realnet/certs", "realnet/client", "realnet/guard", "realnet/internal/metrics", "realnet/internal/epoll", "realnet/internal/tlslistener", "realnet/wire", "kvstore/changefeed", "kvstore/watch"}, "the client port knows its node by an interface, and no other port"},
 	{"realnet/admin", []string{"core", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/tree", "realnet/address", "realnet/certs", "realnet/client", "realnet/internal/backend", "realnet/guard", "realnet/internal/metrics", "realnet/peer", "realnet/native", "realnet/internal/tlslistener", "realnet/wire", "kvstore/watch"}, "the admin port reads the other ports, and knows its node by an interface"},
 	{"realnet/internal/backend", []string{"core", "core/replica", "kvstore", "kvstore/auth", "realnet/certs", "realnet/guard", "realnet/internal/metrics"}, "a border has no code of either side"},
-	{etcdFront, []string{"core", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/mvcc/lessor", "kvstore/mvcc", "realnet/internal/backend", "realnet/guard", "realnet/internal/metrics", "realnet/internal/tlslistener"}, "the port of etcd's clients knows its node by an interface, and no other port"},
+	{etcdPort, []string{"core", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/mvcc/lessor", "kvstore/mvcc", "realnet/internal/backend", "realnet/guard", "realnet/internal/metrics", "realnet/internal/tlslistener"}, "the port of etcd's clients knows its node by an interface, and no other port"},
 	{"realnet", []string{"core", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/auth", "kvstore/tree", "kvstore/command", "kvstore/changefeed"}, "host 2 runs production code, never the other host; it makes the cache of the store's pages"},
 	{"cmd", []string{"core", "docs", "kvstore", "model", "sim", "realnet"}, "commands put everything together"},
 }
@@ -88,7 +96,7 @@ var ownRules = []ownRule{
 // wholeTrees are folders that may be imported with all that lies below them.
 // Elsewhere "core" means package core alone, not core/tlog.
 func wholeTree(ruleDir, used string) bool {
-	return ruleDir == "cmd" || used == "model"
+	return ruleDir == "cmd" || ruleDir == simCLI || used == "model"
 }
 
 // thirdParty says which modules production code of a folder may import.
@@ -99,20 +107,22 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{"realnet", "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"realnet/admin", "github.com/prometheus/client_golang", "the metrics page"},
 	{"realnet", "golang.org/x/sync/singleflight", "a page that is asked for often is made once"},
-	{etcdFront, "go.etcd.io/etcd/api", "etcd's messages and the texts of its errors"},
-	{etcdFront, "google.golang.org/grpc", "what etcd's clients speak"},
-	{etcdFront, "google.golang.org/protobuf", "the encoding of etcd's messages"},
+	{etcdPort, "go.etcd.io/etcd/api", "etcd's messages and the texts of its errors"},
+	{etcdPort, "google.golang.org/grpc", "what etcd's clients speak"},
+	{etcdPort, "google.golang.org/protobuf", "the encoding of etcd's messages"},
+	{simCLI, "github.com/spf13/cobra", "the commands of arakoon-sim"},
+	{simCLI, "github.com/spf13/pflag", "the flags of arakoon-sim"},
+	{simCLI, "golang.org/x/sync/errgroup", "a bounded number of runs at once"},
+	{simCLI, "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"cmd", "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"cmd", "github.com/spf13/cobra", "the verbs of the command line"},
 	{"cmd", "github.com/spf13/pflag", "the flags of the verbs"},
 	{"cmd", "github.com/HdrHistogram/hdrhistogram-go", "latencies of benchmarks"},
 	{"cmd", "golang.org/x/sync/errgroup", "a bounded number of hunts at once"},
-	{"cmd", "github.com/anishathalye/porcupine", "histories of real processes are judged too"},
 	{"cmd/arakoon/internal/ocaml", "github.com/klauspost/compress", "archives of the OCaml Arakoon are snappy"},
 	{"cmd/arakoon/internal/ocaml/ocamltest", "github.com/dsnet/compress", "the standard library reads bzip2, but doesn't write it"},
 	{"cmd/arakoon/internal/ocamlimport", "github.com/tidwall/btree", "changes that wait for the scratch file, in order"},
-	{"cmd/arakoon/e2e/scale", "go.etcd.io/bbolt", "the baseline of ranges over many keys"},
-	{"docs/deploy/tools", "github.com/google/go-containerregistry", "the container image, in a module of its own"},
+	{releaseTools, "github.com/google/go-containerregistry", "the container image, in a module of its own"},
 }
 
 // testModules may be used by tests everywhere.
@@ -153,7 +163,7 @@ func (s *source) checkOwnImport(p token.Pos, used string) []finding {
 	if below(used, "cmd") && !below(dir, "cmd") {
 		return s.at(p, "imports", "%s imports %s: nobody imports cmd", dir, used)
 	}
-	if used == etcdFront && dir != etcdFront && dir != "cmd/arakoon/cli" {
+	if used == etcdPort && dir != etcdPort && dir != "cmd/arakoon/cli" {
 		return s.at(p, "imports", "%s imports %s: only cmd/arakoon/cli does, so that nothing else links gRPC", dir, used)
 	}
 	if below(used, simtest) && !below(dir, simtest) {
@@ -197,7 +207,7 @@ func ruleFor(dir string) *ownRule {
 
 // checkThirdParty judges an import of a module that isn't ours.
 func (s *source) checkThirdParty(p token.Pos, used string) []finding {
-	if s.isTest() || path.Base(s.Dir()) == "disktest" || s.Dir() == "realnet/nettest" {
+	if s.isTest() || path.Base(s.Dir()) == "disktest" || s.Dir() == "realnet/nettest" || below(s.Dir(), e2eTests) {
 		if slices.ContainsFunc(testModules, func(m string) bool { return below(used, m) }) {
 			return nil
 		}

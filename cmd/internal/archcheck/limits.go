@@ -1,72 +1,58 @@
 package main
 
 import (
-	"go/ast"
-	"path"
-	"slices"
+	"fmt"
 	"strings"
 )
 
-// Ratchets: what is longer today is listed in longer with its length, may
-// shrink, and may not grow.
+// The table of limits is in limitsPage, below limitsTitle. A test that goes one beyond a
+// limit has the comment limitMark and the row's first column.
 const (
-	maxFileLines     = 600
-	maxTestFileLines = 900
-	maxFuncLines     = 70
+	limitsPage  = "docs/operations.md"
+	limitsTitle = "## Limits"
+	limitMark   = "// Limit: "
 )
 
-// longer maps "path" or "path func" to the length that is tolerated.
-var longer = map[string]int{}
-
-func checkLengths(s *source) []finding {
-	limit := maxFileLines
-	if s.isTest() {
-		limit = maxTestFileLines
-	}
-	if isGenerated(s) {
-		return nil
-	}
-	var all []finding
-	if n := strings.Count(s.Text, "\n"); n > max(limit, longer[s.Path]) {
-		all = append(all, finding{s.Path, n, "length", "file is too long: split it by reason to open it"})
-	}
-	if s.isTest() {
-		return all
-	}
-	for _, d := range s.AST.Decls {
-		f, ok := d.(*ast.FuncDecl)
-		if !ok || f.Body == nil {
-			continue
+// checkLimitRows wants a test for every row of the table of limits, and a row for every
+// such test: a bound that nobody goes beyond is a promise that nobody keeps.
+func checkLimitRows(tree []*source) (all []finding) {
+	rows, tests := map[string]finding{}, map[string]finding{}
+	for _, s := range tree {
+		for i, line := range strings.Split(s.Text, "\n") {
+			if name, ok := strings.CutPrefix(line, limitMark); ok && s.isTest() {
+				tests[strings.TrimSpace(name)] = finding{Path: s.Path, Line: i + 1, Rule: "limits"}
+			}
 		}
-		n := s.line(f.End()) - s.line(f.Pos()) + 1
-		if n > max(maxFuncLines, longer[s.Path+" "+f.Name.Name]) {
-			all = append(all, s.at(f.Pos(), "length", "%s has %d lines, %d are allowed", f.Name.Name, n, maxFuncLines)...)
+		if s.Path == limitsPage {
+			rows = limitRows(s)
 		}
 	}
-	return all
+	all = append(all, unmatched(rows, tests, "no test goes beyond this limit: write one with the comment %q")...)
+	return append(all, unmatched(tests, rows, "the table of limits in "+limitsPage+" has no row for %q")...)
 }
 
-func isGenerated(s *source) bool { return ast.IsGenerated(s.AST) }
-
-// checkPackageComments wants a package comment in each folder with Go files that is
-// a package: one whose path has a part that begins with "_" is none for the go command.
-func checkPackageComments(tree []*source) []finding {
-	documented := map[string]bool{}
-	var dirs []string
-	for _, s := range tree {
-		if s.AST == nil || s.isTest() || strings.Contains("/"+s.Dir(), "/_") {
+// limitRows returns the first columns of the table of limits.
+func limitRows(s *source) map[string]finding {
+	rows, inside := map[string]finding{}, false
+	for i, line := range strings.Split(s.Text, "\n") {
+		if strings.HasPrefix(line, "## ") {
+			inside = line == limitsTitle
+		}
+		cells := strings.Split(line, "|")
+		if !inside || len(cells) < 4 || strings.HasPrefix(line, "|---") || strings.TrimSpace(cells[1]) == "what" {
 			continue
 		}
-		dir := s.Dir()
-		if !slices.Contains(dirs, dir) {
-			dirs = append(dirs, dir)
-		}
-		documented[dir] = documented[dir] || s.AST.Doc != nil
+		rows[strings.TrimSpace(cells[1])] = finding{Path: s.Path, Line: i + 1, Rule: "limits"}
 	}
-	var all []finding
-	for _, dir := range dirs {
-		if !documented[dir] {
-			all = append(all, finding{path.Join(dir, "doc.go"), 1, "doc", "the package has no comment that a newcomer can start from"})
+	return rows
+}
+
+// unmatched lists the names of a that b lacks.
+func unmatched(a, b map[string]finding, text string) (all []finding) {
+	for name, f := range a { // in any order: findings are sorted by place
+		if _, ok := b[name]; !ok {
+			f.Text = fmt.Sprintf(text, limitMark+name)
+			all = append(all, f)
 		}
 	}
 	return all

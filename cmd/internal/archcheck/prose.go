@@ -11,12 +11,12 @@ type proseLine struct {
 	text   string
 }
 
-// prose returns the comments of a Go file or a Makefile, and every line of a page.
+// prose returns the comments of a Go file, a Makefile, a script or a YAML file, and every line of a page.
 func (s *source) prose() (all []proseLine) {
 	switch {
 	case path.Ext(s.Path) == ".md":
 		return proseLines(1, s.Text)
-	case path.Base(s.Path) == "Makefile":
+	case path.Base(s.Path) == "Makefile", s.Dir() == ".ci", path.Ext(s.Path) == ".yml", path.Ext(s.Path) == ".yaml":
 		for _, line := range proseLines(1, s.Text) {
 			if _, comment, ok := strings.Cut(line.text, "# "); ok {
 				all = append(all, proseLine{line.number, comment})

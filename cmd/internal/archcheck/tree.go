@@ -56,7 +56,7 @@ func (s *source) at(p token.Pos, rule, format string, args ...any) []finding {
 
 // allowed reports whether the line, or the one above, carries the permission.
 func (s *source) allowed(line int, rule string) bool {
-	mark := "//tidy:allow " + rule + " because "
+	mark := "//archcheck:allow " + rule + " because "
 	lines := strings.Split(s.Text, "\n")
 	for n := line - 1; n <= line; n++ {
 		if n >= 1 && n <= len(lines) && strings.Contains(lines[n-1], mark) {
@@ -69,8 +69,15 @@ func (s *source) allowed(line int, rule string) bool {
 // skippedDirs hold nothing that we wrote by hand.
 var skippedDirs = map[string]bool{".git": true, "bin": true, "testdata": true, "demo-data": true, "sim-out": true}
 
-// etcdJudge is a module of its own, which has the names and the imports of other projects' tests.
-const etcdJudge = "etcdjudge"
+const (
+	// e2eTests contains the end-to-end suites.
+	e2eTests = "cmd/arakoon/e2e"
+	// etcdTests is a separate module. It imports other projects and cites their tests, so only
+	// the rules of words.go apply to it.
+	etcdTests = e2eTests + "/etcd"
+	// releaseTools is a separate module that pins the tools of a release.
+	releaseTools = "docs/deploy/tools"
+)
 
 // loadTree reads all text files below root and parses the Go files.
 func loadTree(root string) ([]*source, error) {
@@ -80,7 +87,7 @@ func loadTree(root string) ([]*source, error) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && name != root && (skippedDirs[d.Name()] || d.Name() == etcdJudge):
+		case d.IsDir() && name != root && skippedDirs[d.Name()]:
 			return filepath.SkipDir
 		case d.IsDir() || !isText(name):
 			return nil
@@ -113,45 +120,44 @@ func newSource(fset *token.FileSet, name, text string) (*source, error) {
 
 func isText(name string) bool {
 	switch filepath.Ext(name) {
-	case ".go", ".md", ".tla", ".cfg", ".ini", ".sh", ".mod", ".txt":
+	case ".go", ".md", ".tla", ".cfg", ".ini", ".sh", ".mod", ".txt", ".yml", ".yaml":
 		return true
 	}
 	base := filepath.Base(name)
 	return base == "Makefile" || filepath.Base(filepath.Dir(name)) == ".ci"
 }
 
-// checkTree runs every rule over the tree at root, and measures its packages.
-func checkTree(root string) ([]finding, map[string]shape, error) {
+// checkTree runs every rule over the tree at root.
+func checkTree(root string) ([]finding, error) {
 	tree, err := loadTree(root)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if err := addTypes(root, tree); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	entries, err := os.ReadDir(root)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	ignored, err := os.ReadFile(filepath.Join(root, ".gitignore"))
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	all := checkTop(entries, strings.Fields(string(ignored)))
 	for _, s := range tree {
 		all = append(all, checkSource(s)...)
 	}
 	all = append(all, checkPackageComments(tree)...)
-	all = append(all, checkMeanings(tree)...)
-	shapes := shapesOf(tree)
-	all = append(all, checkStructure(shapes)...)
 	all = append(all, checkLimitRows(tree)...)
 	c, err := newCited(root, tree)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	for _, s := range tree {
-		all = append(all, c.checkCitations(s)...)
+		if !below(s.Dir(), etcdTests) {
+			all = append(all, c.checkCitations(s)...)
+		}
 	}
 	slices.SortFunc(all, func(a, b finding) int {
 		if c := strings.Compare(a.Path, b.Path); c != 0 {
@@ -159,7 +165,7 @@ func checkTree(root string) ([]finding, map[string]shape, error) {
 		}
 		return a.Line - b.Line
 	})
-	return all, shapes, nil
+	return all, nil
 }
 
 // topLevel is all that the root holds, beside names that begin with a dot.
@@ -180,12 +186,11 @@ func checkTop(entries []fs.DirEntry, ignored []string) (all []finding) {
 
 // checkSource runs the rules that look at one file.
 func checkSource(s *source) []finding {
-	all := append(checkWords(s), checkPlain(s)...)
-	if s.AST == nil {
+	all := checkWords(s)
+	if s.AST == nil || below(s.Dir(), etcdTests) {
 		return all
 	}
 	all = append(all, checkImports(s)...)
-	all = append(all, checkNames(s)...)
-	all = append(all, checkBans(s)...)
-	return append(all, checkLengths(s)...)
+	all = append(all, checkMainPackage(s)...)
+	return append(all, checkBans(s)...)
 }

@@ -103,7 +103,7 @@ func checkTypes(pkg string, files []*source, exports map[string]string) {
 		Error:    func(error) {}, // the compiler says it better
 		Sizes:    types.SizesFor("gc", runtime.GOARCH),
 	}
-	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}, Defs: map[*ast.Ident]types.Object{}}
+	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}}
 	var asts []*ast.File
 	for _, s := range files {
 		asts = append(asts, s.AST)

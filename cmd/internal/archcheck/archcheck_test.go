@@ -9,9 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTreeIsTidy holds the whole tree against the rules.
-func TestTreeIsTidy(t *testing.T) {
-	findings, _, err := checkTree("../..")
+func TestRepositoryFollowsTheRules(t *testing.T) {
+	findings, err := checkTree("../../..")
 	require.NoError(t, err)
 	for _, f := range findings {
 		t.Error(f)
@@ -81,12 +80,9 @@ func TestEachRuleCanFail(t *testing.T) {
 		{"skip", "core/a_test.go", `import "testing"; func f(t *testing.T) { t.Skip() }`, "guards nothing"},
 		{"race unseen", "core/a_test.go", `func f() { go f() }`, "race detector"},
 		{"short", "realnet/a_test.go", `import "testing"; var x = testing.Short()`, "guards nothing"},
-		{"long function", "realnet/a.go", "func f() {" + strings.Repeat("\n", 70) + "}", "70 are allowed"},
-		{"long file", "realnet/a.go", strings.Repeat("\n", 601), "file is too long"},
+		{"skip in an end-to-end test", e2eTests + "/faults/a_test.go", `import "testing"; func f(t *testing.T) { t.Skip() }`, "guards nothing"},
+		{"simulator's command line meets realnet", "sim/cli/a.go", own + `realnet/wire"`, "never meet"},
 		{"unfinished", "README.md", "TO" + "DO: more", "is finished"},
-		{"a word of our own", "docs/a.md", "a mi" + "ld fault", "say default"},
-		{"a word of our own in a comment", "core/a.go", "// The log ro" + "ts.", "say damage"},
-		{"a word of our own that is printed", "core/a.go", `var x = "a ta` + `me run"`, "say low coverage"},
 		{"planted bug", "core/a.go", "func f() bool { return Planted(Bu" + "gVoteBeforeSync) }", "sources have none"},
 		{"machine path", "docs/a.md", "see /wor" + "k/main", "means nothing on another"},
 	} {
@@ -116,11 +112,11 @@ func TestRulesLetGoodCodePass(t *testing.T) {
 		{"commands", "cmd/arakoon/a.go", own + `realnet/client"`},
 		{"duration", "core/a.go", `import "time"; var x = time.Second`},
 		{"own random numbers", "sim/a.go", `import "math/rand/v2"; var x = rand.New(rand.NewPCG(1, 2))`},
-		{"a name of the code", "core/a.go", "// ro" + "ts is a type.\ntype ro" + "ts int"},
 		{"map order with a reason", "core/a.go", "func f(m map[int]int) {\n// A sum: the order can't matter.\nfor range m { f(m) } }"},
 		{"map order inside", "core/a.go", "func f(m map[int]int) {\n// A sum: the order can't matter.\nfor range m {\nfor range m { f(m) } } }"},
 		{"slice order", "core/a.go", `func f(m []int) { for range m { f(m) } }`},
-		{"allowed", "core/a.go", "//tidy:allow float because it is only printed\nvar x float64"},
+		{"allowed", "core/a.go", "//archcheck:allow float because it is only printed\nvar x float64"},
+		{"short form of an end-to-end test", e2eTests + "/faults/a_test.go", `import "testing"; var x = testing.Short`},
 		{"test goes parallel", "core/a_test.go", `func TestReadsBesideReads() { go f() }`},
 		{"host's test goes parallel", "realnet/a_test.go", `func f() { go f() }`},
 	} {
@@ -145,13 +141,13 @@ func TestEveryLimitHasItsTest(t *testing.T) {
 
 // TestCitationsLeadSomewhere shows what counts as a citation, and where it may lead.
 func TestCitationsLeadSomewhere(t *testing.T) {
-	c := &cited{files: map[string]bool{"core/a.go": true, "a.go": true, "docs/x.md": true, "LVMUT_x": true}, tests: " TestAccept_Replaces"}
+	c := &cited{files: map[string]bool{"core/a.go": true, "a.go": true, "docs/x.md": true, "LVMUT_x": true, "core/tlog": true}, tests: " TestAccept_Replaces"}
 	page := snippet(t, "docs/x.md", "# Two words, one heading\n")
-	c.texts = map[string]*source{"docs/x.md": page}
-	for _, alive := range []string{"core/a.go", "a.go", "../core/a.go", "TestAccept", "LVMUT_x", "[x](x.md#two-words-one-heading)", "NAME.cfg"} {
+	c.texts = map[string]*source{"docs/x.md": page, "Makefile": snippet(t, "Makefile", "\nbuild: ## compile\n")}
+	for _, alive := range []string{"core/a.go", "a.go", "../core/a.go", "TestAccept", "LVMUT_x", "[x](x.md#two-words-one-heading)", "NAME.cfg", "core/tlog", "`make build`", "make sure"} {
 		require.Empty(t, c.checkCitations(snippet(t, "docs/y.md", alive)), alive)
 	}
-	for _, dead := range []string{"core/b.go", "TestRefuse", "LVMUT_y", "[x](x.md#three)", "[x](z)", "DESIGN" + " 4.10", "M" + "103", "K" + "3"} {
+	for _, dead := range []string{"core/b.go", "TestRefuse", "LVMUT_y", "[x](x.md#three)", "[x](z)", "DESIGN" + " 4.10", "M" + "103", "K" + "3", "core/wal", "`make gone`"} {
 		require.NotEmpty(t, c.checkCitations(snippet(t, "core/b.go", "package core\n\n// "+dead)), dead)
 	}
 }
@@ -164,20 +160,8 @@ func TestMissingPackageComment(t *testing.T) {
 	require.Empty(t, checkPackageComments([]*source{bare, doc}))
 }
 
-// TestStructure shows what a package's shape is, and that one that is too large is found.
-func TestStructure(t *testing.T) {
-	fset := token.NewFileSet()
-	var files []*source
-	for name, text := range map[string]string{
-		"a": "type A struct{ b *B; x, y int }", "b": "type B struct{ c *C }", "c": "func (*C) f() { _ = A{} }\ntype C int", "d": "var _ A",
-	} {
-		s, err := newSource(fset, "sim/p/"+name+".go", "package p\n\n"+text+"\n")
-		require.NoError(t, err)
-		files = append(files, s)
-	}
-	checkTypes("x/sim/p", files, nil)
-	is := shapesOf(files)
-	require.Equal(t, shape{files: 4, cycle: 3, fields: 3}, is["sim/p"], "d uses a, and nobody uses d")
-	require.Empty(t, checkStructure(is))
-	require.Len(t, checkStructure(map[string]shape{"sim/p": {51, 51, 61}, "core/x": {50, 21, 30}}), 4)
+func TestDeveloperToolsAreInternal(t *testing.T) {
+	require.Len(t, checkSource(snippet(t, "cmd/tool/main.go", "package main\n")), 1)
+	require.Empty(t, checkSource(snippet(t, "cmd/internal/tool/main.go", "package main\n")))
+	require.Empty(t, checkSource(snippet(t, "cmd/arakoon/main.go", "package main\n")))
 }

@@ -1,0 +1,46 @@
+package main
+
+import (
+	"path"
+	"slices"
+	"strings"
+)
+
+// publicCommands are the programs that users install.
+var publicCommands = []string{"cmd/arakoon", "cmd/arakoon-sim"}
+
+// checkMainPackage reports a main package that is neither a public command nor internal.
+func checkMainPackage(s *source) []finding {
+	dir := s.Dir()
+	if s.AST.Name.Name != "main" || slices.Contains(publicCommands, dir) {
+		return nil
+	}
+	if strings.Contains(dir, "/internal/") || below(dir, releaseTools) {
+		return nil
+	}
+	return s.at(s.AST.Package, "main", "%s is a main package that users would install; move it to cmd/internal", dir)
+}
+
+// checkPackageComments wants a package comment in each folder with Go files that is
+// a package: one whose path has a part that begins with "_" is none for the go command.
+func checkPackageComments(tree []*source) []finding {
+	documented := map[string]bool{}
+	var dirs []string
+	for _, s := range tree {
+		if s.AST == nil || s.isTest() || strings.Contains("/"+s.Dir(), "/_") {
+			continue
+		}
+		dir := s.Dir()
+		if !slices.Contains(dirs, dir) {
+			dirs = append(dirs, dir)
+		}
+		documented[dir] = documented[dir] || s.AST.Doc != nil
+	}
+	var all []finding
+	for _, dir := range dirs {
+		if !documented[dir] {
+			all = append(all, finding{path.Join(dir, "doc.go"), 1, "doc", "the package has no comment that a newcomer can start from"})
+		}
+	}
+	return all
+}
