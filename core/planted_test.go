@@ -4,8 +4,8 @@ package core
 
 import "os"
 
-// ARAKOON_PLANT=name, and the flags that make test-planted takes, show what a
-// planted bug breaks in ./core.
+// In a build with the injected bugs (see .ci/mutants), ARAKOON_PLANT=name activates one
+// of them for the tests of this package.
 func init() {
 	if name := os.Getenv("ARAKOON_PLANT"); name != "" {
 		if err := Plant(name); err != nil {

@@ -27,7 +27,7 @@
 // older state "below" it. A prefix tombstone knows how many keys it hides, so deleting a
 // prefix doesn't visit the keys in the tree. An entry records whether it shadows a key below,
 // or leaves that unresolved until keys are counted, so a set reads nothing. The entries lie in a
-// copy-on-write B+tree (package sorted).
+// copy-on-write B+tree (package memtree).
 //
 // A freeze makes the mutable memtable immutable and begins a new one. When the checkpoint of
 // the immutable memtable is done, the new tree replaces it and the old tree. The visible
@@ -61,21 +61,21 @@
 //
 // # Watchers
 //
-// Each write to the mutable memtable that has an effect is noted in the store's history (package history),
+// Each write to the mutable memtable that has an effect is noted in the store's history (package changefeed),
 // so a refused update leaves no note. A restart, a snapshot and a reset begin the history anew.
 //
 // # Users
 //
-// The users and their roles (package access) are part of the state. An update is checked when it
+// The users and their roles (package auth) are part of the state. An update is checked when it
 // is applied, a query against the policy of its view. Checkpoints and snapshots hold the policy,
 // backups don't.
 //
 // # The revised key space
 //
 // Once the feature "revisions" is enabled there is a second map, made like the first, whose tree is the
-// file's second. Package revised keeps all that etcd's clients see in it. Freezes, checkpoints, snapshots
+// file's second. Package mvcc keeps all that etcd's clients see in it. Freezes, checkpoints, snapshots
 // and content digests cover both maps. A command.Revised is executed on it, [View.Revised] reads it, and
-// package keeper ends its leases and compacts it. While the feature is off, no byte differs from those of a
+// package lessor ends its leases and compacts it. While the feature is off, no byte differs from those of a
 // build without it.
 //
 // # Digests

@@ -13,7 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// keyShapes are keys as programs make them. Those of "ties" are the worst for package sorted: neighbours
+// keyShapes are keys as programs make them. Those of "ties" are the worst for package memtree: neighbours
 // differ at many places, with long equal stretches between these.
 var keyShapes = []struct {
 	name string

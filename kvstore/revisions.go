@@ -22,7 +22,7 @@ const (
 	maxInstanceResults = 64 << 20
 )
 
-// ballotKey is the store's own entry in the second map, below those of package revised. It holds the
+// ballotKey is the store's own entry in the second map, below those of package mvcc. It holds the
 // highest ballot whose barrier has been applied since the feature was enabled.
 const ballotKey = "\x00ballot"
 

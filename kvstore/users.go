@@ -39,7 +39,7 @@ func (s *Store) executeAs(caller string, u command.Update) outcome {
 	return s.txn.run(u)
 }
 
-// policyOutcome is the outcome of an update that ends with an error of package access, or nil.
+// policyOutcome is the outcome of an update that ends with an error of package auth, or nil.
 func policyOutcome(err error) outcome {
 	var failure *command.Error
 	if !errors.As(err, &failure) {

@@ -6,7 +6,7 @@
 // A [Model] is a sorted list of keys and values; each command is spelt out as
 // plainly as possible. It shares package command with the store and nothing
 // else, so that a mistake in the store is not repeated here. That holds for users
-// and roles too: the model has the rules of package access a second time.
+// and roles too: the model has the rules of package auth a second time.
 //
 // # Histories
 //

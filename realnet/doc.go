@@ -4,22 +4,22 @@
 // This package has the node's loop and its workers. Each of the three ports has a package of its
 // own, which doesn't import this one:
 //
-//	clients   --> service --calls-----> +---------+
+//	clients   --> native ---calls-----> +---------+
 //	peers     --> peer ----messages---> | mailbox | <--finished jobs--+
 //	operators --> admin ---orders-----> +---------+                   |
 //	                                         |                        |
-//	              service <--answers--- +----v----+                   |
+//	              native <---answers--- +----v----+                   |
 //	              peer <----messages--- |  loop   | --jobs--> workers (sync, apply, ...)
 //	              admin <---status----- +---------+
 //
-// The ports share package guard (limits, connection slots, warnings, the audit) and package meter
-// (histograms). Under TLS package tlsport stands in front of each, and tells it the caller's identity.
-// Package poller lets a few goroutines serve the small requests of all clients.
-// A fourth port, for etcd's clients, is optional: the program hands package etcd in through package front.
+// The ports share package guard (limits, connection slots, warnings, the audit) and package metrics
+// (histograms). Under TLS package tlslistener stands in front of each, and tells it the caller's identity.
+// Package epoll lets a few goroutines serve the small requests of all clients.
+// A fourth port, for etcd's clients, is optional: the program hands package etcd in through package backend.
 //
 // # The way of a write
 //
-//	realnet/native   handleUpdate, or queueUpdate           from the socket to the mailbox
+//	realnet/native    handleUpdate, or queueUpdate           from the socket to the mailbox
 //	realnet           passInputs                             from the mailbox to the Replica
 //	core/replica      Submit, propose                        many updates become one value
 //	core              onPropose                              a record for the log, Accept for the peers
@@ -27,7 +27,7 @@
 //	core              onDurable, onAccepted, advanceCommit   a quorum has it: it is chosen
 //	kvstore           Apply                                  executed in memory; a checkpoint comes later
 //	core/replica      finishApply                            published to readers, then answered
-//	realnet/native   DeliverAnswers, or writeLoop           back to the socket
+//	realnet/native    DeliverAnswers, or writeLoop           back to the socket
 //
 // # Goroutines
 //
@@ -53,7 +53,7 @@
 //	config, server, listen        the configuration; start and stop
 //	protection, protectionlog     TLS on the ports; what the node says of certificates and users
 //	mailbox, loop, workers        the way of every input
-//	backend, orders, backup, head what packages service and admin ask of the node
+//	backend, orders, backup, head what packages native and admin ask of the node
 //	etcd                          what package etcd asks of it
 //	disks, splitdisk, resources   directories, disk space and memory
 //	lag, hanging, jobmeter        how a slow node or a slow job is noticed

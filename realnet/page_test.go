@@ -16,7 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// The nodes ask each other with their own certificates, which are no user's. make pictures has more states.
+// The nodes ask each other with their own certificates, which are no user's. The end-to-end suite "monitoring" covers more states.
 func TestPage_ShowsTheOtherNodesUnderTLS(t *testing.T) {
 	l := newLocked(t, 2, func(c *Config) { c.LeasePeriod, c.TLS.ValidateService = briefLease, true })
 	l.withAdminUser()

@@ -41,7 +41,7 @@ func (l *locked) logged(text string) {
 	nettest.Eventually(l.t, text, func() bool { return strings.Contains(l.logs.String(), text) })
 }
 
-// make tls has the whole matrix, on real processes.
+// The end-to-end suite "security" tests the whole matrix on real processes.
 func TestTLS_AMistakeEndsACallAtOnce(t *testing.T) {
 	l := newLocked(t, 1, mutual)
 	require.NoError(t, l.ca.IssueUntil(authority.Subject{Name: "late"}, time.Now().Add(-time.Hour)))

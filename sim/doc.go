@@ -24,7 +24,7 @@
 //	cluster    nodes and clients
 //	fault      what strikes them for a while
 //	watchers   clients that follow a prefix
-//	revisedclients  clients of the revised key space
+//	mvccclients  clients of the MVCC store
 //	sim        checks that look into a node, and [Run], which puts all of these together
 //	replay     a run in a file; the smallest run that fails in the same way
 //	timeline   what a person wants to see of a run
@@ -32,8 +32,10 @@
 //	scenario   situations told step by step
 //	spectrace  runs as steps of the TLA+ specs
 //	simtest    a host of its own: an application's tests against a simulated cluster
+//	cli        the command arakoon-sim
 //
-// Each imports only those above it. The simulated disk is core/disk/simdisk.
+// Each imports only those above it. All except sim, spectrace, simtest and cli are in sim/internal.
+// The simulated disk is core/disk/simdisk.
 //
 // # A trace
 //

@@ -46,7 +46,7 @@ func TestScheduleReplaysARun(t *testing.T) {
 func TestSeeds(t *testing.T) {
 	t.Parallel()
 	var total cluster.Stats
-	for seed := uint64(1); seed <= 40; seed++ { // make regress has 300, and longer ones
+	for seed := uint64(1); seed <= 40; seed++ { // CI runs more seeds, and longer runs
 		r := Run(seed)
 		total.Add(r.Stats)
 		require.Nil(t, r.Failure, "seed %d: arakoon-sim replay --seed %d", seed, seed)

@@ -66,7 +66,7 @@ func (p *Policy) changedUser(caller string, change command.UserChange) (*user, e
 	case command.SetToken:
 		return p.withToken(u, string(change.Hash))
 	default:
-		panic(fmt.Sprintf("access: unknown change %T", change))
+		panic(fmt.Sprintf("auth: unknown change %T", change))
 	}
 }
 

@@ -107,7 +107,7 @@ func (c caller) update(u command.Update) (missing string) {
 	case command.UserChange:
 		return c.userChange(u)
 	default:
-		panic(fmt.Sprintf("access: unknown update %T", u))
+		panic(fmt.Sprintf("auth: unknown update %T", u))
 	}
 }
 
@@ -164,7 +164,7 @@ func (c caller) query(q command.Query) (missing string) {
 	case command.QueryAs:
 		return c.query(q.Query)
 	default:
-		panic(fmt.Sprintf("access: unknown query %T", q))
+		panic(fmt.Sprintf("auth: unknown query %T", q))
 	}
 }
 

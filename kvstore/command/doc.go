@@ -33,6 +33,6 @@
 // encoded; limits.go what is refused; footprint.go which keys a command looks
 // at; function.go the contract of user functions; describe.go texts for people.
 // Users: user.go (names and roles), userchange.go (their updates), caller.go (whose
-// command it is). Package access has the rules. feature.go: what a cluster may
+// command it is). Package auth has the rules. feature.go: what a cluster may
 // turn on, and the envelope of updates of the revised key space.
 package command

@@ -36,8 +36,8 @@ type (
 	// Revised carries an update of the revised key space. It fails with CodeNotSupported while
 	// FeatureRevisions is off.
 	Revised struct {
-		Request []byte // as package revised encodes it
-		// Ballot is empty in a client's update. In the master's own (package keeper) it is that master's
+		Request []byte // as package mvcc encodes it
+		// Ballot is empty in a client's update. In the master's own (package lessor) it is that master's
 		// ballot, in bytes that compare as ballots do. Such an update needs no role, and fails with
 		// CodeNotMaster if the barrier of a higher ballot lies before it in the log.
 		Ballot string

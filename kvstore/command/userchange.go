@@ -4,7 +4,7 @@ import "fmt"
 
 // UserChange is an update of users, roles or tokens: one of AddUser, RemoveUser, GrantRole,
 // RevokeRole, SetToken. It is never a step of a sequence. It fails with CodeNotFound if its user
-// doesn't exist, and with CodeBadInput if it breaks a rule of package access.
+// doesn't exist, and with CodeBadInput if it breaks a rule of package auth.
 type UserChange interface {
 	Update
 	// Subject returns the name of the user that is changed.

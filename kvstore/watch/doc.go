@@ -1,6 +1,6 @@
 // Package watch is what a node and a client that follows a prefix have in common: places, changes, the
 // bytes that carry them, and the client's rules. It needs the standard library only. The node's side is
-// package history.
+// package changefeed.
 //
 //	node: changefeed.Watcher --messages of parts--> Receiver --Batch--> the application, or its Copy
 //

@@ -1,7 +1,7 @@
 // Package revisions is the sequential model of the revised key space: a list of all states there
 // ever were, and each request spelt out. It never forgets; a compaction only makes it refuse.
 //
-// It shares the vocabulary with package revised, and no logic. It takes requests that have passed
+// It shares the vocabulary with package mvcc, and no logic. It takes requests that have passed
 // mvcc.Check, are far below the limits, and name the IDs of their leases.
 //
 // Reading order: model.go, keys.go, told.go (what a watcher may hear).

@@ -10,7 +10,7 @@ import (
 func TestGraphsAreAsLargeAsTLCs(t *testing.T) {
 	for _, m := range Models {
 		if !m.Quick {
-			continue // make oracle walks them
+			continue // "make tla ARGS=--oracle" checks them
 		}
 		t.Run(m.Name, func(t *testing.T) {
 			g := Enumerate(&m.Config, 0, 0, nil)

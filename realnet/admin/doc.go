@@ -11,7 +11,7 @@
 //
 // The page for people shows the whole cluster. Other nodes' admin ports may be open to their own machines
 // only, so it asks their client ports for the members, and each answer has that node's health. It has no
-// scripts: package diagnosis says what is wrong, package curve draws the last half hour, and package
+// scripts: package diagnosis says what is wrong, package chart draws the last half hour, and package
 // keylist reads keys.
 //
 // # Reading order

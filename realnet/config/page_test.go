@@ -100,7 +100,7 @@ func heading(p Place) string {
 	case PlaceBatch:
 		return "The section that `batched_transaction_config` names"
 	}
-	panic("ini: unknown kind of section")
+	panic("config: unknown kind of section")
 }
 
 func row(o *Option) string {

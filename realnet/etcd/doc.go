@@ -1,5 +1,5 @@
-// Package etcd serves etcd's gRPC API for one node, on the key space of package revised. It is the only
-// package that imports gRPC; the node knows it through package front.
+// Package etcd serves etcd's gRPC API for one node, on the key space of package mvcc. It is the only
+// package that imports gRPC; the node knows it through package backend.
 //
 //	client --> conn --> call --+-- update, keep-alive --> master? --yes--> the node's loop
 //	                           |                             +------no---> link ==> relay of the master

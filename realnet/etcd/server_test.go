@@ -19,7 +19,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// What each call answers is judged by make etcd-judge. These tests are of what lies between the nodes.
+// "make e2e SUITE=etcd" checks the response to each call. These tests cover the interaction between nodes.
 func TestThreeNodes(t *testing.T) {
 	c := newCluster(t, 3, guard.Limits{})
 	conns := []*grpc.ClientConn{c.dial(0, "root"), c.dial(1, "root"), c.dial(2, "root")}

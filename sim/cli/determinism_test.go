@@ -16,7 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim"
 )
 
-// Check deterministic across builds ("make builds"): a seed gives the same run in this process,
+// Check deterministic across builds (nightly): a seed gives the same run in this process,
 // with the race detector, and where ints have 32 bits. Each process draws its own order
 // of maps, so a range that leaks into a run differs here as well.
 func TestSameRunInEveryBuild(t *testing.T) {

@@ -66,7 +66,7 @@ func newRoot(out, errs io.Writer, profile *cpuProfile, began *bool) *cobra.Comma
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usagef("%v", err) })
 	root.PersistentFlags().StringP("output", "o", "plain", "plain or json")
 	root.PersistentFlags().BoolP("verbose", "v", false, "print counters too: faults, marks, medians")
-	root.PersistentFlags().String("plant", "", "switch on planted bugs (comma separated; needs arakoon-sim-planted: make planted)")
+	root.PersistentFlags().String("plant", "", "switch on planted bugs (comma separated; needs arakoon-sim-planted, which make mutants builds)")
 	root.PersistentFlags().String("cpuprofile", "", "write where the CPU time goes to a file, for go tool pprof")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		*began = true

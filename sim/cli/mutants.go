@@ -62,7 +62,7 @@ func mutantsCommand() *cobra.Command {
 (sim/planted/_files/core/bugs.go) names for it: it must fail, of the check that stands
 there. A change of options or of what is drawn moves runs, so a seed may show its bug no
 more: --seek looks for another and writes it into the table.`,
-		Example: `  make planted
+		Example: `  make mutants
   bin/arakoon-sim-planted mutants
   bin/arakoon-sim-planted mutants lease-from-ack
   bin/arakoon-sim-planted mutants --seek 1000`,
@@ -102,7 +102,7 @@ func (m *mutants) run(ctx context.Context, names []string) error {
 // choose returns the named bugs; all if none is named.
 func choose(all []bug, names []string) ([]bug, error) {
 	if all == nil {
-		return nil, usagef("this build has no planted bugs: take bin/arakoon-sim-planted (make planted)")
+		return nil, usagef("this build has no planted bugs: use bin/arakoon-sim-planted, which make mutants builds")
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(b bug) bool { return b.Name == name }) {

@@ -5,7 +5,7 @@ package cli
 // plantAll refuses: this build has no planted bugs.
 func plantAll(names string) error {
 	if names != "" {
-		return usagef("this build has no planted bugs: take bin/arakoon-sim-planted (make planted)")
+		return usagef("this build has no planted bugs: use bin/arakoon-sim-planted, which make mutants builds")
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func scenariosCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			planted, _ := cmd.Flags().GetBool("planted")
 			if planted && plantedBugs() == nil {
-				return usagef("this build has no planted bugs: take bin/arakoon-sim-planted (make planted)")
+				return usagef("this build has no planted bugs: use bin/arakoon-sim-planted, which make mutants builds")
 			}
 			return playAll(cmd, args, trace, planted)
 		},

@@ -13,7 +13,7 @@ import (
 )
 
 // A sample of traces must have what traces are there to check; TLC checks the rest
-// (make tla-traces).
+// (tlacheck --traces).
 func TestTracesTellWhatHappened(t *testing.T) {
 	var all spectrace.Run
 	names := map[string]int{}

@@ -16,7 +16,7 @@ import (
 // A dump is what load reads: one line per entry, key, tab, value. The line before the
 // entries says so, and in which form keys and values are; the line behind them says how
 // many they were. So a dump that was cut short is told from a whole one. The lines of package
-// reviseddump follow the plain entries, and count as entries.
+// mvccdump follow the plain entries, and count as entries.
 const dumpBegin = "# arakoon dump"
 
 var dumpEnd = regexp.MustCompile(`^# end of dump, (\d+) entries(; [^\t]*)?$`)

@@ -55,7 +55,7 @@ func (m *machines) replay(heading string) {
 			m.startService(c.machine)
 		case line == "systemctl restart arakoon":
 			m.restart(c.machine)
-		case strings.Contains(line, "install "): // every machine has the one build that there is; make package and make upgrade have two
+		case strings.Contains(line, "install "): // there is only one build here; .ci/package and the end-to-end upgrade tests use two
 		case strings.HasPrefix(line, "export "):
 			m.exports[c.machine] += "unset ARAKOON_CONFIG; " + line + "; "
 		case background:

@@ -1,4 +1,4 @@
-// Command tla checks the bounded models of the spec in tla/ with TLC, and holds
+// Command tlacheck checks the bounded models of the spec in tla/ with TLC, and holds
 // each against what it is there to show (tla/models.txt): that it holds, with so
 // many states; that it is refuted, because a rule was left out; that it reaches
 // what a model that is too small would not.
@@ -70,7 +70,7 @@ func main() {
 	failed, err := run(ctx, s)
 	stop()
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "tla: %v\n", err)
+		fmt.Fprintf(os.Stderr, "tlacheck: %v\n", err)
 		os.Exit(exitUsage)
 	}
 	if failed {
@@ -130,7 +130,7 @@ func validateTraces(ctx context.Context, s settings) (bool, error) {
 	defer os.RemoveAll(c.work)
 	err = runTraces(ctx, &tracer{c: c, out: os.Stdout}, s.seed, s.traces)
 	if errors.Is(err, errRefused) || errors.Is(err, errBlind) {
-		fmt.Fprintf(os.Stderr, "tla: %v\n", err)
+		fmt.Fprintf(os.Stderr, "tlacheck: %v\n", err)
 		return true, nil
 	}
 	return false, err

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// runTraces does all that make tla-traces does.
+// runTraces implements --traces: it validates simulated runs against the specification.
 func runTraces(ctx context.Context, t *tracer, from uint64, count int) error {
 	runs, err := sample(from, count)
 	if err != nil {

@@ -42,7 +42,7 @@ func (l *readyList) fetch(epoll uintptr) []Event {
 	if errno == unix.EINTR {
 		return l.fetch(epoll)
 	} else if errno != 0 {
-		panic("poller: epoll_pwait: " + errno.Error()) // all its other errors are wrong arguments
+		panic("epoll: epoll_pwait: " + errno.Error()) // all its other errors are wrong arguments
 	}
 	for i, e := range l.kernel[:n] {
 		l.events[i] = Event{Token: uint32(e.Fd), Unusual: e.Events != unix.EPOLLIN}

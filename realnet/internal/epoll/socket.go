@@ -60,7 +60,7 @@ var ErrWouldBlock error = syscall.EAGAIN
 // maxUnsent bounds the bytes that wait behind a full socket.
 const maxUnsent = 256 << 10
 
-var errUnsent = errors.New("poller: the other side takes nothing of what is written")
+var errUnsent = errors.New("epoll: the other side takes nothing of what is written")
 
 // NetConn returns the connection below, for its options.
 func (s *Socket) NetConn() net.Conn { return s.TCPConn }

@@ -1,4 +1,4 @@
-// Package mutant has the switches that command mutation writes into a copy of the
+// Package mutant has the switches that cmd/internal/mutate writes into a copy of the
 // sources. One change at most is on in a process.
 package mutant
 

@@ -1,5 +1,5 @@
 // Package legacybench is Arakoon's --benchmark: clients that write and read keys, one request after the
-// other, in the phases that scripts name. Scripts use it as a load; package bench measures.
+// other, in the phases that scripts name. Scripts use it as a load; package load measures.
 package legacybench
 
 import (
