@@ -1,15 +1,13 @@
-//go:build anchor
+//go:build dependencies
 
-package main
+package etcd
 
+// The tests build etcd, etcdctl and the upstream suites with the go command. These imports keep
+// the required modules in go.mod. The file is never compiled.
 import (
-	_ "github.com/stretchr/testify/require"
 	_ "go.etcd.io/etcd/etcdctl/v3/ctlv3"
 	_ "go.etcd.io/etcd/server/v3/etcdmain"
 	_ "go.etcd.io/etcd/tests/v3/framework"
 	_ "k8s.io/apiserver/pkg/storage/etcd3"
 	_ "k8s.io/apiserver/pkg/storage/testing"
-
-	_ "github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
-	_ "github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 )
