@@ -1,0 +1,231 @@
+//go:build e2e
+
+package bench
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/etcd/internal/etcdcluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+)
+
+// role identifies a side of a comparison. It appears in metric names and in the JSON output.
+type role string
+
+const (
+	ours      role = "ours"      // the working tree
+	etcd      role = "etcd"      // the real etcd
+	base      role = "base"      // the earlier build
+	plaintext role = "plaintext" // the working tree without TLS, in the TLS rows
+	echo      role = "echo"      // a server that stores nothing
+)
+
+// baselines lists the roles that the working tree is compared with, in the order of the output.
+var baselines = []role{etcd, base, plaintext, echo}
+
+// cluster is three running servers of either database.
+type cluster struct {
+	role      role
+	pids      []int
+	masterPID func(ctx context.Context) (int, error)
+	// dial returns a new client for the given type of connections.
+	dial func(ctx context.Context, c connections) (load.Store, error)
+
+	data  *load.Data
+	admin load.Store // the client that fills and verifies data
+}
+
+// connect returns a new client, which is closed when the benchmark ends.
+func (c *cluster) connect(b *testing.B, conns connections) load.Store {
+	store, err := c.dial(b.Context(), conns)
+	require.NoError(b, err, "connecting to %s", c.role)
+	b.Cleanup(func() { _ = store.Close() }) // No request is in flight.
+	return store
+}
+
+// fill writes every key once.
+func (c *cluster) fill(b *testing.B, conns connections) {
+	c.data = load.NewData("", keyCount, valueBytes)
+	c.admin = c.connect(b, conns)
+	require.NoError(b, c.data.Fill(b.Context(), c.admin, stallTimeout), "filling %s", c.role)
+}
+
+// side connects the clients of a row. They keep their connections for all rounds.
+func (c *cluster) side(b *testing.B, r row) side {
+	count := r.clients
+	switch r.connections {
+	case shared:
+		count = 1
+	case spread:
+		count = 8
+	case own, bare:
+	}
+	stores := make([]load.Store, count)
+	for i := range stores {
+		stores[i] = c.connect(b, r.connections)
+	}
+	start := func(ctx context.Context) (workload, error) {
+		if r.watchers > 0 {
+			return startWatchedLoad(ctx, c.data, r, stores)
+		}
+		return c.data.Start(ctx, r.load(), stores...), nil
+	}
+	return side{role: c.role, pids: c.pids, masterPID: c.masterPID, start: start}
+}
+
+// startEtcd starts and fills a cluster of the real etcd, with its default settings.
+func startEtcd(b *testing.B) *cluster {
+	members := etcdcluster.Start(b, etcdcluster.Options{})
+	c := &cluster{role: etcd, pids: members.PIDs()}
+	c.masterPID = func(ctx context.Context) (int, error) {
+		leader, err := members.Leader(ctx)
+		return c.pids[leader], err
+	}
+	c.dial = func(ctx context.Context, conns connections) (load.Store, error) {
+		if conns == spread {
+			return dialEtcd(members.Endpoints()...)
+		}
+		// Like the native client, this one uses only the leader. A follower would have to
+		// forward each request.
+		leader, err := members.Leader(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return dialEtcd(members.Endpoints()[leader])
+	}
+	c.fill(b, shared)
+	return c
+}
+
+// startNative starts and fills an Arakoon cluster whose clients use the native protocol.
+func startNative(b *testing.B, r role, opts localcluster.Options) *cluster {
+	c, nodes := startNodes(b, r, opts)
+	c.dial = func(ctx context.Context, conns connections) (load.Store, error) {
+		if conns == bare {
+			return dialBare(ctx, nodes)
+		}
+		cfg := nodes.ClientConfig()
+		// Otherwise hundreds of clients would each request the list of members every second.
+		cfg.FixedNodes = true
+		library, err := client.New(cfg)
+		return load.Arakoon{Client: library}, err
+	}
+	c.fill(b, shared)
+	checkpoint(b, nodes)
+	if !testing.Short() {
+		c.warmHeap(b)
+	}
+	return c
+}
+
+func dialBare(ctx context.Context, nodes *localcluster.Cluster) (load.Store, error) {
+	master, err := harness.WaitMaster(ctx, nodes)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := load.Dial(ctx, nodes.Dialer(), nodes.Address(master), nodes.Config().ClusterID)
+	return &load.ConnStore{Conn: conn}, err
+}
+
+// startEtcdAPI starts and fills an Arakoon cluster whose clients use the etcd API.
+func startEtcdAPI(b *testing.B, r role, binary string) *cluster {
+	c, nodes := startNodes(b, r, localcluster.Options{Binary: binary, Etcd: true})
+	ctx, cancel := context.WithTimeout(b.Context(), harness.Timeout)
+	defer cancel()
+	_, err := nodes.OpenToEtcd(ctx)
+	require.NoError(b, err)
+	require.NoError(b, harness.WaitHealthy(ctx, nodes))
+	var endpoints []string
+	for _, node := range nodes.Config().Nodes {
+		endpoints = append(endpoints, fmt.Sprint("127.0.0.1:", node.EtcdPort))
+	}
+	c.dial = func(context.Context, connections) (load.Store, error) { return dialEtcd(endpoints...) }
+	c.fill(b, spread)
+	checkpoint(b, nodes)
+	return c
+}
+
+func startNodes(b *testing.B, r role, opts localcluster.Options) (*cluster, *localcluster.Cluster) {
+	nodes, _ := harness.StartCluster(b, opts)
+	c := &cluster{role: r}
+	for _, name := range nodes.Names() {
+		c.pids = append(c.pids, nodes.PID(name))
+	}
+	c.masterPID = func(ctx context.Context) (int, error) {
+		master, err := harness.WaitMaster(ctx, nodes)
+		return nodes.PID(master), err
+	}
+	return c, nodes
+}
+
+// checkpoint moves the data from memory tables to pages. Otherwise this would happen during the
+// reads, and at a different time in each cluster.
+func checkpoint(b *testing.B, nodes *localcluster.Cluster) {
+	require.NoError(b, harness.WaitHealthy(b.Context(), nodes))
+	library, err := client.New(nodes.ClientConfig())
+	require.NoError(b, err)
+	defer library.Close()
+	for _, name := range nodes.Names() {
+		require.NoError(b, library.FlushStore(b.Context(), name))
+	}
+}
+
+// warmHeap makes the master allocate until its garbage collector has run. Before that, each
+// allocation touches new pages and a range costs three times as much, so the rounds would measure
+// which cluster collects first.
+func (c *cluster) warmHeap(b *testing.B) {
+	// Each range allocates more than 120 KB, and some earlier builds first collect at 512 MiB.
+	const ranges = 5000
+	run := c.data.Start(b.Context(), row{kind: load.Ranges, clients: 4, batch: 1000}.load(), c.admin)
+	for run.Total() < ranges && run.Wait(b.Context(), settleStep) {
+	}
+	require.NoError(b, run.Stop(), "warming up %s", c.role)
+}
+
+// baseName returns the commit or the file name of the earlier build.
+func baseName() string { return filepath.Base(cmp.Or(os.Getenv(baseEnv), defaultBase)) }
+
+// baseBinary returns the binary of the earlier build.
+func baseBinary(b *testing.B) string {
+	value := os.Getenv(baseEnv)
+	if value == "" {
+		return harness.BinaryAt(b, defaultBase)
+	}
+	path := fromRoot(b, value)
+	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+		return path
+	}
+	commit, err := harness.Output(harness.Root(b), "git", "rev-parse", "--verify", value+"^{commit}")
+	require.NoError(b, err, "%s=%s is neither a file nor a commit", baseEnv, value)
+	return harness.BinaryAt(b, commit)
+}
+
+// fromRoot resolves a relative path against the root of the repository, because go test runs
+// benchmarks in the directory of their package.
+func fromRoot(b *testing.B, path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(harness.Root(b), path)
+}
+
+func supportsTLS(binary string) bool { return exec.Command(binary, "tls", "--help").Run() == nil }
+
+// supportsEtcdAPI reports whether the binary contains the name of the option for the etcd port.
+func supportsEtcdAPI(b *testing.B, binary string) bool {
+	contents, err := os.ReadFile(binary)
+	require.NoError(b, err)
+	return bytes.Contains(contents, []byte("etcd_port"))
+}

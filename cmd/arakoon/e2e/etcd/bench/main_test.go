@@ -1,0 +1,210 @@
+//go:build e2e
+
+// Package bench is "make bench". It compares the working tree with the real etcd and with an
+// earlier build, through the native protocol and through the etcd API. docs/performance.md describes
+// the method.
+//
+//	go test -C cmd/arakoon/e2e/etcd -tags e2e -run '^$' -bench . -benchtime 1x -timeout 1h ./bench
+//
+// Each benchmark starts its clusters and has one sub-benchmark per row, so that -bench selects
+// rows, for example Native/updates_64 or EtcdAPI. A row ignores b.N. It runs its load on each
+// cluster in turn for five rounds, and reports medians:
+//
+//	ops/s          requests or watch events per second of the working tree
+//	x-etcd         that rate divided by etcd's rate in the same round
+//	x-base         the same for the earlier build; x-plaintext and x-echo are analogous
+//	master-µs/op   CPU time of the master per request or event
+//	nodes-µs/op    CPU time of all three nodes
+//	client-µs/op   CPU time of the benchmark's own process
+//
+// No rate is enforced. A benchmark fails if a request fails, a response is wrong or stale, or a
+// watcher misses a revision.
+//
+// The flag -duration sets how long each cluster is measured in a round (default 1s). With -short,
+// each row runs one brief round without waiting for idle clusters, which only shows that it works.
+// Relative paths in these environment variables are relative to the root of the repository:
+//
+//	ARAKOON_BENCH_BASE   the earlier build: a commit or the path of a binary (default: release 0.1.0)
+//	ARAKOON_BENCH_OUT    a directory for bench.md, bench.json and bench.svg (default: write no files)
+//
+// Building the earlier commit needs git and tar. CPU times are read from /proc, and are zero on
+// systems other than Linux.
+package bench
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+)
+
+func TestMain(m *testing.M) {
+	if os.Getenv(echoEnv) != "" {
+		serveEcho()
+		return
+	}
+	harness.Main(m)
+}
+
+const (
+	baseEnv = "ARAKOON_BENCH_BASE"
+	outEnv  = "ARAKOON_BENCH_OUT"
+	// defaultBase is the commit of release 0.1.0.
+	defaultBase = "bf408179"
+
+	keyCount   = 10_000
+	valueBytes = 100
+	// stallTimeout is how long a cluster may go without a successful response.
+	stallTimeout = 30 * time.Second
+)
+
+// connections specifies how the clients of a row reach a cluster.
+type connections string
+
+const (
+	shared connections = "shared" // all clients use one instance of the library, connected to the master
+	own    connections = "own"    // each client has its own instance, as separate programs do
+	bare   connections = "bare"   // each client has a socket to the master and uses no library
+	spread connections = "spread" // the clients share eight etcd clients, each connected to all nodes
+)
+
+// row is one sub-benchmark.
+type row struct {
+	title       string // the name of the load; empty means the kind
+	kind        load.Kind
+	clients     int
+	batch       int // keys per sequence or range
+	connections connections
+	watchers    int  // if not zero, the row counts the events of this many watchers instead of requests
+	echo        bool // whether the row is also compared with an echo server
+}
+
+// nativeRows has the reads first, so that all clusters have had the same updates when they are read.
+var nativeRows = []row{
+	{kind: load.Reads, clients: 1, connections: own},
+	{kind: load.Reads, clients: 1, connections: bare},
+	{kind: load.Reads, clients: 64, connections: shared},
+	{kind: load.Reads, clients: 64, connections: own},
+	{kind: load.Reads, clients: 64, connections: bare, echo: true},
+	{kind: load.Reads, clients: 256, connections: shared},
+	{kind: load.Reads, clients: 256, connections: own},
+	{kind: load.Reads, clients: 256, connections: bare},
+	{kind: load.Ranges, clients: 16, batch: 1000, connections: own},
+	{kind: load.Updates, clients: 1, connections: own},
+	{kind: load.Updates, clients: 1, connections: bare},
+	{kind: load.Updates, clients: 64, connections: shared},
+	{kind: load.Updates, clients: 64, connections: own},
+	{kind: load.Updates, clients: 64, connections: bare},
+	{kind: load.Updates, clients: 256, connections: shared},
+	{kind: load.Updates, clients: 256, connections: own},
+	{kind: load.Updates, clients: 256, connections: bare},
+	{kind: load.Sequences, clients: 16, batch: 100, connections: own},
+}
+
+var tlsRows = []row{
+	{kind: load.Reads, clients: 1, connections: own},
+	{kind: load.Reads, clients: 64, connections: own},
+	{kind: load.Reads, clients: 256, connections: own},
+	{kind: load.Updates, clients: 1, connections: own},
+	{kind: load.Updates, clients: 64, connections: own},
+	{kind: load.Updates, clients: 256, connections: own},
+}
+
+var etcdAPIRows = []row{
+	{title: "gets", kind: load.Reads, clients: 64, connections: spread},
+	{title: "puts", kind: load.Updates, clients: 64, connections: spread},
+	{title: "events", kind: load.Updates, clients: 64, connections: spread, watchers: 64},
+}
+
+func (r row) loadName() string { return cmp.Or(r.title, string(r.kind)) }
+
+func (r row) name() string { return fmt.Sprintf("%s_%d_%s", r.loadName(), r.clients, r.connections) }
+
+func (r row) load() load.Load {
+	return load.Load{Kind: r.kind, Clients: r.clients, Batch: r.batch, Timeout: stallTimeout}
+}
+
+// BenchmarkNative measures the native protocol in plaintext.
+func BenchmarkNative(b *testing.B) {
+	clusters := []*cluster{
+		startEtcd(b),
+		startNative(b, base, localcluster.Options{Binary: baseBinary(b)}),
+		startNative(b, ours, localcluster.Options{}),
+	}
+	runRows(b, nativeAPI, nativeRows, clusters)
+}
+
+// BenchmarkTLS measures the native protocol with mutual TLS on all ports. etcd runs in plaintext.
+// The rows are also compared with the working tree in plaintext, which gives the cost of TLS.
+func BenchmarkTLS(b *testing.B) {
+	clusters := []*cluster{
+		startEtcd(b),
+		startNative(b, plaintext, localcluster.Options{}),
+		startNative(b, ours, localcluster.Options{TLS: true}),
+	}
+	if binary := baseBinary(b); supportsTLS(binary) {
+		clusters = append(clusters, startNative(b, base, localcluster.Options{Binary: binary, TLS: true}))
+	} else {
+		results.note(b, "%s does not support TLS", baseName())
+	}
+	runRows(b, tlsAPI, tlsRows, clusters)
+}
+
+// BenchmarkEtcdAPI measures all clusters through etcd's client.
+func BenchmarkEtcdAPI(b *testing.B) {
+	clusters := []*cluster{startEtcd(b), startEtcdAPI(b, ours, harness.Binary(b))}
+	if binary := baseBinary(b); supportsEtcdAPI(b, binary) {
+		clusters = append(clusters, startEtcdAPI(b, base, binary))
+	} else {
+		results.note(b, "%s does not support the etcd API", baseName())
+	}
+	runRows(b, etcdAPI, etcdAPIRows, clusters)
+}
+
+// runRows runs a sub-benchmark for each row. It then checks that no cluster has lost an update, and
+// writes the results of all benchmarks so far.
+func runRows(b *testing.B, api string, rows []row, clusters []*cluster) {
+	m := newMeter(clusters)
+	for _, r := range rows {
+		b.Run(r.name(), func(b *testing.B) {
+			res := newResult(b.Name(), api, r, m.measure(b, connectSides(b, r, clusters)))
+			res.reportMetrics(b)
+			results.Rows = append(results.Rows, res)
+		})
+	}
+	for _, c := range clusters {
+		require.NoError(b, c.data.Verify(b.Context(), c.admin, stallTimeout), "verifying all keys of %s", c.role)
+	}
+	results.Repeated += m.repeated
+	if !b.Failed() {
+		results.write(b)
+	}
+}
+
+// connectSides connects the clients of a row to each cluster that takes part in it.
+func connectSides(b *testing.B, r row, clusters []*cluster) []side {
+	var sides []side
+	for _, c := range clusters {
+		r := r
+		if c.role == etcd && r.connections != spread {
+			// In the native rows, etcd gets only the single-key loads, and always through one
+			// shared client, which is what its documentation recommends.
+			if r.batch > 0 {
+				continue
+			}
+			r.connections = shared
+		}
+		sides = append(sides, c.side(b, r))
+	}
+	if r.echo {
+		sides = append(sides, startEcho(b, r.clients))
+	}
+	return sides
+}

@@ -1,0 +1,41 @@
+//go:build e2e
+
+package bench
+
+import (
+	"encoding/xml"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
+)
+
+func samplesWithRates(perSecond ...float64) []sample {
+	var samples []sample
+	for _, rate := range perSecond {
+		samples = append(samples, sample{PerSecond: rate})
+	}
+	return samples
+}
+
+func TestRatiosAreTakenWithinRounds(t *testing.T) {
+	r := newResult("name", nativeAPI, row{kind: load.Updates, clients: 64, connections: own}, map[role][]sample{
+		ours: samplesWithRates(7000, 14000, 30000),
+		etcd: samplesWithRates(1000, 4000, 3000), // The ratio of the medians would be 4.67.
+		base: samplesWithRates(7000, 10000, 25000),
+	})
+	p := report{Names: map[role]string{etcd: "etcd", base: "a<b", echo: "echo server"}, Rows: []result{r}}
+
+	require.Regexp(t, `\| 14,000 \| 3,000 \| 7.00 +\| 3.50–10.00 \|`, p.markdown())
+	require.Regexp(t, `\| 14,000 \| 10,000 \| 1.20 +\| 1.00–1.40 \|`, p.markdown())
+	require.NotContains(t, p.markdown(), "echo server", "a baseline without samples has no table")
+	require.NoError(t, xml.Unmarshal([]byte(p.chart()), new(struct{})))
+}
+
+func TestChartHasAPanelForEveryRow(t *testing.T) {
+	for _, r := range slices.Concat(nativeRows, tlsRows, etcdAPIRows) {
+		require.Contains(t, slices.Concat(columns...), r.loadName())
+	}
+}

@@ -1,0 +1,218 @@
+//go:build e2e
+
+package bench
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"text/tabwriter"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/etcd/internal/etcdcluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+)
+
+// The values of result.API.
+const (
+	nativeAPI = "native"
+	tlsAPI    = "native, TLS"
+	etcdAPI   = "etcd"
+)
+
+// results collects the rows of all benchmarks of this process, which run one after another.
+var results report
+
+// report is the content of the output files.
+type report struct {
+	Date     string          `json:"date"`
+	CPUs     int             `json:"cpus"`
+	Rounds   int             `json:"rounds"`
+	Seconds  float64         `json:"seconds"`  // the length of one measurement
+	Names    map[role]string `json:"names"`    // the display name of each role
+	Repeated int             `json:"repeated"` // measurements that were discarded and repeated
+	Notes    []string        `json:"notes,omitempty"`
+	Rows     []result        `json:"rows"`
+}
+
+// result holds the measurements of one row.
+type result struct {
+	Name    string            `json:"name"`
+	API     string            `json:"api"`
+	Samples map[role][]sample `json:"samples"` // one per round
+	Ratios  map[role]ratio    `json:"ratios"`  // for each baseline that was measured
+
+	row row
+}
+
+// ratio summarizes the rate of the working tree divided by that of a baseline. The division is done
+// within each round, because the speed of a shared machine changes within minutes.
+type ratio struct {
+	Median float64 `json:"median"`
+	Min    float64 `json:"min"`
+	Max    float64 `json:"max"`
+}
+
+func newResult(name, api string, r row, samples map[role][]sample) result {
+	res := result{Name: name, API: api, Samples: samples, Ratios: map[role]ratio{}, row: r}
+	for _, baseline := range baselines {
+		var ratios []float64
+		for round, other := range samples[baseline] {
+			ratios = append(ratios, samples[ours][round].PerSecond/other.PerSecond)
+		}
+		if len(ratios) > 0 {
+			res.Ratios[baseline] = ratio{Median: harness.Median(ratios), Min: slices.Min(ratios), Max: slices.Max(ratios)}
+		}
+	}
+	return res
+}
+
+// medians returns the medians of the rates and CPU times of one side.
+func (r result) medians(of role) sample {
+	median := func(field func(sample) float64) float64 {
+		var values []float64
+		for _, s := range r.Samples[of] {
+			values = append(values, field(s))
+		}
+		return harness.Median(values)
+	}
+	return sample{
+		PerSecond:    median(func(s sample) float64 { return s.PerSecond }),
+		MasterMicros: median(func(s sample) float64 { return s.MasterMicros }),
+		NodesMicros:  median(func(s sample) float64 { return s.NodesMicros }),
+		ClientMicros: median(func(s sample) float64 { return s.ClientMicros }),
+	}
+}
+
+func (r result) reportMetrics(b *testing.B) {
+	m := r.medians(ours)
+	b.ReportMetric(0, "ns/op") // This hides the default metric, which would be the length of the row.
+	b.ReportMetric(m.PerSecond, "ops/s")
+	b.ReportMetric(m.MasterMicros, "master-µs/op")
+	b.ReportMetric(m.NodesMicros, "nodes-µs/op")
+	b.ReportMetric(m.ClientMicros, "client-µs/op")
+	for baseline, ratio := range r.Ratios {
+		b.ReportMetric(ratio.Median, "x-"+string(baseline))
+	}
+}
+
+// title describes the load of the row.
+func (r result) title() string {
+	if r.row.batch > 0 {
+		return fmt.Sprintf("%s of %s", r.row.loadName(), thousands(float64(r.row.batch)))
+	}
+	return r.row.loadName()
+}
+
+// note records why a comparison is missing.
+func (p *report) note(b *testing.B, format string, args ...any) {
+	b.Logf(format, args...)
+	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
+}
+
+// write writes the output files if outEnv is set.
+func (p *report) write(b *testing.B) {
+	dir := os.Getenv(outEnv)
+	if dir == "" || len(p.Rows) == 0 {
+		return
+	}
+	p.Date = time.Now().Format(time.DateOnly)
+	p.CPUs = runtime.NumCPU()
+	p.Rounds = rounds()
+	p.Seconds = roundDuration().Seconds()
+	p.Names = map[role]string{
+		ours:      "working tree",
+		etcd:      "etcd " + etcdcluster.Version(),
+		base:      baseName(),
+		plaintext: "plaintext",
+		echo:      "echo server",
+	}
+	encoded, err := json.MarshalIndent(p, "", " ")
+	require.NoError(b, err)
+
+	dir = fromRoot(b, dir)
+	require.NoError(b, os.MkdirAll(dir, 0o755))
+	files := map[string]string{"bench.md": p.markdown(), "bench.json": string(encoded) + "\n", "bench.svg": p.chart()}
+	for name, text := range files {
+		require.NoError(b, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
+	}
+}
+
+func (p *report) setting() string {
+	return fmt.Sprintf("%s, %d CPUs for all processes, medians of %d × %g s", p.Date, p.CPUs, p.Rounds, p.Seconds)
+}
+
+// markdown returns one table per baseline.
+func (p *report) markdown() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s. Rates are requests or watch events per second.\n", p.setting())
+	b.WriteString("A ratio is the median of the ratios within the rounds, and its spread is their minimum and maximum.\n")
+	b.WriteString("CPU times are per request or event, as ours / theirs.\n")
+	for _, baseline := range baselines {
+		p.table(&b, baseline)
+	}
+	fmt.Fprintf(&b, "\nMeasurements during which another cluster was busy: %d repeated, %d kept.\n", p.Repeated, p.disturbed())
+	for _, note := range p.Notes {
+		fmt.Fprintf(&b, "Not measured: %s.\n", note)
+	}
+	return b.String()
+}
+
+func (p *report) table(b *strings.Builder, baseline role) {
+	rows := p.filter(func(r result) bool { return len(r.Samples[baseline]) > 0 })
+	if len(rows) == 0 {
+		return
+	}
+	b.WriteString("\n")
+	t := tabwriter.NewWriter(b, 0, 0, 1, ' ', 0)
+	line := func(cells ...string) { fmt.Fprintf(t, "| %s\t|\n", strings.Join(cells, "\t| ")) }
+	line("API", "load", "clients", "connections", "ours", p.Names[baseline], "ratio", "spread", "master µs", "all nodes µs")
+	line("---", "---", "--:", "---", "--:", "--:", "--:", "---", "--:", "--:")
+	for _, r := range rows {
+		our := r.medians(ours)
+		their := r.medians(baseline)
+		ratio := r.Ratios[baseline]
+		line(r.API, r.title(), strconv.Itoa(r.row.clients), string(r.row.connections),
+			thousands(our.PerSecond), thousands(their.PerSecond),
+			fmt.Sprintf("%.2f", ratio.Median), fmt.Sprintf("%.2f–%.2f", ratio.Min, ratio.Max),
+			fmt.Sprintf("%.1f / %.1f", our.MasterMicros, their.MasterMicros),
+			fmt.Sprintf("%.1f / %.1f", our.NodesMicros, their.NodesMicros))
+	}
+	_ = t.Flush() // Writing to a strings.Builder cannot fail.
+}
+
+func (p *report) filter(keep func(result) bool) []result {
+	return slices.DeleteFunc(slices.Clone(p.Rows), func(r result) bool { return !keep(r) })
+}
+
+// disturbed returns the number of samples during which another cluster was busy.
+func (p *report) disturbed() int {
+	count := 0
+	for _, r := range p.Rows {
+		for _, samples := range r.Samples {
+			for _, s := range samples {
+				if s.Disturbed {
+					count++
+				}
+			}
+		}
+	}
+	return count
+}
+
+// thousands formats a non-negative number as an integer with thousands separators.
+func thousands(x float64) string {
+	s := fmt.Sprintf("%.0f", x)
+	for i := len(s) - 3; i > 0; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}
