@@ -1,0 +1,54 @@
+//go:build e2e
+
+package security
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+)
+
+func withBug(t *testing.T, bug string) localcluster.Options {
+	binary, env := harness.Mutant(t, harness.Program{}, bug)
+	return localcluster.Options{Binary: binary, Env: env}
+}
+
+func TestControlForgedGenesisBreaksNodesThatAcceptAnyGenesis(t *testing.T) {
+	cluster, violations := runAttack(t, attackNamed(t, "forged-genesis"), withBug(t, "genesis-of-anybody"))
+	require.ErrorIs(t, violations, errNoMaster)
+
+	var incarnations []string
+	for _, name := range cluster.Names() {
+		page, err := cluster.Brief(t.Context(), name)
+		require.NoError(t, err)
+		incarnations = append(incarnations, page.Cluster)
+	}
+	require.Contains(t, incarnations, forgedCluster.String(), "no node adopted the forged genesis")
+}
+
+func TestControlNoiseFloodsLogWithoutRateLimit(t *testing.T) {
+	_, violations := runAttack(t, attackNamed(t, "noise-for-peers"), withBug(t, "each-complaint-logged"))
+	require.ErrorIs(t, violations, errLogTooLarge)
+}
+
+func TestControlAttackSucceedsWithoutTLS(t *testing.T) {
+	for _, tc := range []struct {
+		attack string
+		want   []error
+	}{
+		{"announced-for-dead-node", []error{errImpostorGreeted}},
+		{"forged-value", []error{errImpostorAccepted, errForgedValueApplied}},
+		{"information-leak", []error{errSecretLeaked}},
+	} {
+		t.Run(tc.attack, func(t *testing.T) {
+			_, violations := runAttack(t, attackNamed(t, tc.attack), localcluster.Options{})
+			for _, want := range tc.want {
+				require.ErrorIs(t, violations, want)
+			}
+			t.Logf("expected violations:\n%v", violations)
+		})
+	}
+}

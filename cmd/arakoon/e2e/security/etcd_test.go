@@ -1,0 +1,75 @@
+//go:build e2e
+
+package security
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/stretchr/testify/require"
+)
+
+// allKeys encodes the fields key and range_end that select all keys, in a read or a watch.
+var allKeys = slices.Concat(field(1, []byte{0}), field(2, []byte{0}))
+
+// withEtcdKeys starts the nodes, and stores 4 MiB in the etcd key space.
+func withEtcdKeys(ctx context.Context, a *attacker) {
+	startNodes(ctx, a)
+	_, err := a.cluster.OpenToEtcd(ctx)
+	require.NoError(a.t, err)
+	cl := a.newEtcdClient(ctx, a.cluster.Names()[0])
+	for _, key := range []string{"0", "1", "2", "3"} {
+		put := message(field(1, []byte(key)), field(2, make([]byte, 1<<20)))
+		require.NoError(a.t, cl.call(ctx, methodPut, put))
+	}
+}
+
+func (a *attacker) holdEtcdPorts(ctx context.Context, pools ...pool) {
+	forEach(a.cluster.Names(), func(name string) { a.hold(ctx, a.etcdAddress(name), pools...) })
+}
+
+// slowEtcdConsumers watches and reads all keys on many streams, and never extends the flow-control
+// window. The pending responses must not keep other clients from getting theirs.
+func slowEtcdConsumers(ctx context.Context, a *attacker) {
+	fromRevision1 := []byte{3 << 3, 1}
+	watch := message(field(1, slices.Concat(fromRevision1, allKeys)))
+	a.holdEtcdPorts(ctx,
+		pool{size: 50, payload: openCalls(20, methodWatch, watch, nil)},
+		pool{size: 50, payload: openCalls(20, methodRange, message(allKeys), endCall)})
+}
+
+// idleEtcdStreams watches a key that never changes, and starts calls without sending a request. An
+// open stream must not let a connection keep its slot, which the client port needs too.
+func idleEtcdStreams(ctx context.Context, a *attacker) {
+	const perSecond = 250
+	watch := message(field(1, field(1, []byte("quiet"))))
+	a.holdEtcdPorts(ctx,
+		pool{size: 750, perSecond: perSecond, payload: openCalls(4, methodWatch, watch, nil)},
+		pool{size: 750, perSecond: perSecond, payload: openCalls(4, methodPut, nil, nil)})
+}
+
+// manyEtcdStreams opens thousands of streams per connection. Each announces a large message, or
+// reads all keys and is reset at once. The streams must not each cost memory or CPU time.
+func manyEtcdStreams(ctx context.Context, a *attacker) {
+	truncated := message(make([]byte, 2<<20))[:64]
+	a.holdEtcdPorts(ctx,
+		pool{size: 3, payload: openCalls(8000, methodPut, truncated, nil)},
+		pool{size: 3, payload: openCalls(8000, methodRange, message(allKeys), resetCall)})
+}
+
+// hugeEtcdMessages sends messages of 8 MiB, and transactions with a million empty operations.
+// Decoding them would take all CPUs, and fifty times their size in memory.
+func hugeEtcdMessages(ctx context.Context, a *attacker) {
+	requests := [][]byte{message(bytes.Repeat(field(2, nil), 1<<20)), message(make([]byte, 8<<20))}
+	forEach(a.cluster.Names(), func(name string) {
+		times(40, func(i int) {
+			cl := a.newEtcdClient(ctx, name)
+			for ctx.Err() == nil {
+				// The node is expected to refuse the request.
+				_ = cl.call(ctx, methodTxn, requests[i%len(requests)])
+				a.hits.Add(1)
+			}
+		})
+	})
+}

@@ -1,0 +1,35 @@
+//go:build e2e
+
+// Package security tests that a cluster withstands hostile clients and peers, and that mistakes in
+// the configuration of TLS are rejected with a useful message.
+//
+// TestClusterWithstandsAttack runs each attack against a new cluster of three processes with
+// limited memory, while well-behaved clients write and read. The same checks apply to all attacks:
+//
+//   - No well-behaved client waits for longer than one lease period.
+//   - No node exits, or exceeds its limits for memory, disk space and log output.
+//   - After all nodes have been killed and restarted, the cluster serves within seconds, the nodes
+//     have equal digests, and every acknowledged update is present.
+//
+// In a cluster with TLS, the attacker has the valid certificate of a user unless the description
+// of the attack states otherwise. To run a single attack:
+//
+//	make e2e SUITE=security RUN=Attack/tls/idle-clients
+//
+// The attacks need Linux, about 10,000 file descriptors, and an otherwise idle machine, because
+// they measure how long clients wait. If the attack named baseline fails, the machine is too busy
+// for the other results to be meaningful.
+//
+// TestTLSMisconfigurationIsRejectedAndExplained tries each configuration mistake on each port.
+//
+// Start reading with attacks_test.go (the list of attacks), checks_test.go, attacker_test.go and
+// workload_test.go. The TLS test is in tlscases_test.go and tlsmatrix_test.go.
+package security
+
+import (
+	"testing"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }

@@ -1,0 +1,219 @@
+//go:build e2e
+
+package security
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/realnet/client"
+)
+
+const (
+	writers = 4
+	// fastPace and slowPace are the pauses between two operations of a worker.
+	fastPace = 10 * time.Millisecond
+	slowPace = 100 * time.Millisecond
+	// operationTimeout limits one operation of a worker.
+	operationTimeout = 5 * time.Second
+	// stallTimeout is the time without a response after which a client looks for the master again.
+	stallTimeout = 300 * time.Millisecond
+	// workloadKey is a key of the workload, and the prefix of its other keys.
+	workloadKey = "workload"
+)
+
+// worker is a well-behaved client that repeats one operation.
+type worker struct {
+	name string
+
+	mu         sync.Mutex
+	lastServed time.Time // time of the last success, or of the start
+	longestGap time.Duration
+	lastErr    error
+}
+
+// record records the result of an operation.
+func (w *worker) record(err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err != nil {
+		w.lastErr = err
+		return
+	}
+	now := time.Now()
+	w.longestGap = max(w.longestGap, now.Sub(w.lastServed))
+	w.lastServed = now
+}
+
+// workload is the set of well-behaved clients that run during an attack. Its results may be read
+// after stop has returned.
+type workload struct {
+	config  client.Config
+	workers []*worker
+	cancel  context.CancelFunc
+	wg      sync.WaitGroup
+
+	mu         sync.Mutex
+	acked      []string // keys of acknowledged updates; each value equals its key
+	wrongReads []string // descriptions of reads that missed an acknowledged update
+}
+
+func startWorkload(a *attacker) *workload {
+	ctx, cancel := context.WithCancel(a.t.Context())
+	w := &workload{config: a.cluster.ClientConfig(), cancel: cancel}
+	w.config.StallTimeout = stallTimeout
+	w.config.DialTimeout = stallTimeout
+	w.config.Connections = 1
+	a.t.Cleanup(w.wg.Wait)
+
+	for i := range writers {
+		cl := a.newClient(ctx, w.config)
+		n := 0
+		w.add(ctx, fmt.Sprint("writer ", i), fastPace, func(ctx context.Context) error {
+			n++
+			return w.writeAndRead(ctx, cl, fmt.Sprintf("%s/%d/%d", workloadKey, i, n))
+		})
+	}
+	large := a.newClient(ctx, w.config)
+	w.add(ctx, "the writer of 200 KiB values", slowPace, func(ctx context.Context) error {
+		return large.Set(ctx, workloadKey, make([]byte, 200<<10))
+	})
+	w.add(ctx, "the client that reconnects for each read", slowPace, w.connectAndRead)
+	for _, node := range a.cluster.Config().Nodes {
+		if node.EtcdPort != 0 {
+			w.addEtcdWorkers(ctx, a, node.Name)
+		}
+		w.add(ctx, "the status poller of "+node.Name, slowPace, func(ctx context.Context) error {
+			return a.pollStatus(ctx, node.Name)
+		})
+	}
+	return w
+}
+
+// add starts a worker that repeats an operation until ctx ends.
+func (w *workload) add(ctx context.Context, name string, pace time.Duration, operation func(context.Context) error) {
+	added := &worker{name: name, lastServed: time.Now()}
+	w.workers = append(w.workers, added)
+	w.wg.Go(func() {
+		for ctx.Err() == nil {
+			opCtx, cancel := context.WithTimeout(ctx, operationTimeout)
+			err := operation(opCtx)
+			cancel()
+			if ctx.Err() == nil {
+				added.record(err)
+			}
+			time.Sleep(pace)
+		}
+	})
+}
+
+// addEtcdWorkers starts a writer and a watcher on the etcd port of a node.
+func (w *workload) addEtcdWorkers(ctx context.Context, a *attacker, node string) {
+	key := field(1, []byte(workloadKey))
+	writer := a.newEtcdClient(ctx, node)
+	w.add(ctx, "the etcd writer at "+node, fastPace, func(ctx context.Context) error {
+		return errors.Join(writer.call(ctx, methodPut, message(key)), writer.call(ctx, methodRange, message(key)))
+	})
+	w.add(ctx, "the etcd watcher at "+node, fastPace, a.newEtcdClient(ctx, node).watch(ctx, key))
+}
+
+// stop stops the workers. The time since a worker was last served counts as a gap.
+func (w *workload) stop() {
+	for _, each := range w.workers {
+		each.record(nil)
+	}
+	w.cancel()
+	w.wg.Wait()
+}
+
+// slowest returns the worker with the longest gap.
+func (w *workload) slowest() *worker {
+	slowest := w.workers[0]
+	for _, each := range w.workers {
+		if each.longestGap > slowest.longestGap {
+			slowest = each
+		}
+	}
+	return slowest
+}
+
+func (w *workload) writeAndRead(ctx context.Context, cl *client.Client, key string) error {
+	if err := cl.Set(ctx, key, []byte(key)); err != nil {
+		return err
+	}
+	got, err := cl.Get(ctx, key)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.acked = append(w.acked, key)
+	if errors.Is(err, client.ErrNotFound) || err == nil && string(got) != key {
+		w.wrongReads = append(w.wrongReads, fmt.Sprintf("reading %s returned %q", key, got))
+	}
+	return err
+}
+
+func (w *workload) connectAndRead(ctx context.Context) error {
+	cl, err := client.New(w.config)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = cl.Close() }()
+	_, err = cl.Exists(ctx, workloadKey)
+	return err
+}
+
+// pollStatus requests the status page of a node. It ignores errors while the node is marked as killed.
+func (a *attacker) pollStatus(ctx context.Context, name string) error {
+	_, err := a.cluster.Brief(ctx, name)
+	if _, killed := a.killed.Load(name); err != nil && killed {
+		return nil
+	}
+	// A response that was sent just before the kill does not mean that the node is back.
+	if a.cluster.PID(name) != 0 {
+		a.killed.Delete(name)
+	}
+	return err
+}
+
+// lostKeys returns the keys whose acknowledged update is missing.
+func (w *workload) lostKeys(ctx context.Context) ([]string, error) {
+	cl, err := client.New(w.config)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = cl.Close() }()
+	var lost []string
+	for keys := range slices.Chunk(w.acked, 1000) {
+		values, err := cl.MultiGetOption(ctx, keys)
+		if err != nil {
+			return nil, err
+		}
+		for i, value := range values {
+			if string(value.Bytes) != keys[i] {
+				lost = append(lost, keys[i])
+			}
+		}
+	}
+	return lost, nil
+}
+
+func TestWorkloadCountsGapThatLastsUntilTheEnd(t *testing.T) {
+	start := time.Now().Add(-time.Minute)
+	lockedOut := &worker{lastServed: start}
+	lockedOut.record(errors.New("refused"))
+	served := &worker{lastServed: start.Add(59 * time.Second)}
+	served.record(nil)
+
+	w := &workload{workers: []*worker{served, lockedOut}, cancel: func() {}}
+	w.stop()
+
+	require.Same(t, lockedOut, w.slowest())
+	require.GreaterOrEqual(t, lockedOut.longestGap, time.Minute)
+	require.Less(t, served.longestGap, time.Minute)
+}
