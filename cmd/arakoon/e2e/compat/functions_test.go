@@ -1,3 +1,5 @@
+//go:build e2e
+
 package compat
 
 import (
@@ -7,12 +9,12 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// functions are those of the recording's plugins, in Go.
+// functions returns Go versions of the plugins that the recorded server had loaded.
 func functions() command.Functions {
 	return command.Functions{"update_max": updateMax, "boom": boom, "put_none": putNone}
 }
 
-// updateMax keeps the largest number that it was ever called with.
+// updateMax stores and returns the largest number that it has been called with.
 func updateMax(tx command.Tx, arg command.Option) (command.Option, error) {
 	const key = "max"
 	old := tx.Get(key)
@@ -30,12 +32,12 @@ func updateMax(tx command.Tx, arg command.Option) (command.Option, error) {
 	return arg, nil
 }
 
-// boom fails.
+// boom always fails.
 func boom(command.Tx, command.Option) (command.Option, error) {
 	return command.None, errors.New(`Failure("boom!")`)
 }
 
-// putNone removes the key that it is called with.
+// putNone deletes the key that is its argument.
 func putNone(tx command.Tx, key command.Option) (command.Option, error) {
 	tx.Delete(string(key.Bytes))
 	return command.None, nil

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package compat
 
 import (
@@ -7,8 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// renameKey changes every byte of a key, so that another order results, but not
-// which keys are equal or a prefix of one another.
+// renameKey changes every byte of a key, which changes the order of keys. Keys that were equal,
+// or a prefix of one another, remain so.
 func renameKey(key string) string {
 	b := []byte(key)
 	for i := range b {
@@ -108,10 +110,20 @@ func renameQuery(q command.Query) command.Query {
 	}
 }
 
-// renamed is the row with other keys and values, to be judged by the model alone.
-// Rows that the model can't judge stay as they are.
-func renamed(r row) row {
-	request := decode(r.request)
+// renameSection returns a copy of s in which all keys and values are changed.
+func renameSection(s section) section {
+	rows := make([]row, len(s.Rows))
+	for i, r := range s.Rows {
+		rows[i] = renameRow(r)
+	}
+	s.Rows = rows
+	return s
+}
+
+// renameRow changes the keys and values of a row and drops its recorded response, so that the
+// model determines the expected response. A row that the model cannot execute is left unchanged.
+func renameRow(r row) row {
+	request := decodeRequest(r.request)
 	if request == nil {
 		return r
 	}
@@ -124,6 +136,8 @@ func renamed(r row) row {
 	if request.Op == wire.OpSyncedSequence {
 		b[0] = byte(wire.OpSyncedSequence)
 	}
-	r.request, r.Response, r.response = b, nil, nil
+	r.request = b
+	r.Response = nil
+	r.response = nil
 	return r
 }
