@@ -1,144 +1,205 @@
+//go:build e2e && linux
+
 package system
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
-// binary is the arakoon that is tried: built by TestMain.
-var binary string
+// startTimeout limits the time from the start of a cluster to its first update.
+const startTimeout = 30 * time.Second
 
-// played and red count the situations, for the last line.
-var played, red atomic.Int64
-
-// target is the target of make that runs these tests; figures are what they add to its last line.
-var target, figures = "outside", ""
-
-func TestMain(m *testing.M) {
-	if os.Getenv("OUTSIDE_WRITER") != "" { // a test's client, which needs no binary
-		os.Exit(m.Run())
-	}
-	began := time.Now()
-	dir, err := os.MkdirTemp("", "outside-")
-	if err != nil {
-		panic(err)
-	}
-	binary = filepath.Join(dir, "arakoon")
-	if out, err := exec.Command("go", "build", "-buildvcs=false", "-o", binary, "../../arakoon").CombinedOutput(); err != nil {
-		panic(fmt.Sprintf("%v: %s", err, out))
-	}
-	code := m.Run()
-	_ = os.RemoveAll(dir) // only tidiness
-	fmt.Printf("%s played=%d red=%d%s seconds=%.0f\n", target, played.Load(), red.Load(), figures, time.Since(began).Seconds())
-	os.Exit(code)
-}
-
-// situation counts a test in.
-func situation(t *testing.T) {
-	played.Add(1)
-	t.Cleanup(func() {
-		if t.Failed() {
-			red.Add(1)
-			t.Logf("again: make %s %s=-test.run=%s", target, strings.ToUpper(target), t.Name())
-		}
-	})
-}
-
-// trial is a cluster of real processes in one situation.
-type trial struct {
-	*testing.T
+// cluster is a local cluster that a test operates through the command line.
+type cluster struct {
 	*localcluster.Cluster
+	t      *testing.T
+	binary string
 }
 
-// prepare lays a cluster out. Its processes end, and its files go, with the test.
-func prepare(t *testing.T, nodes int, settings ...localcluster.Setting) *trial {
-	situation(t)
-	dir := filepath.Join(t.TempDir(), "outside")
-	c, err := localcluster.Open(localcluster.Options{Dir: dir, Nodes: nodes, Lease: 2 * time.Second, Binary: binary, Settings: settings})
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		for _, name := range c.Names() {
-			_ = c.Kill(name) // one that has ended is fine
-		}
-		_ = c.Close() // nothing runs any more
-	})
-	return &trial{t, c}
-}
-
-// begin starts all nodes of a new cluster and stores a first key.
-func begin(t *testing.T, nodes int, settings ...localcluster.Setting) *trial {
-	p := prepare(t, nodes, settings...)
-	p.start(p.Names()...)
-	return p
-}
-
-// start starts nodes and waits until updates pass.
-func (p *trial) start(names ...string) {
-	p.Helper()
-	for _, name := range names {
-		require.NoError(p, p.Start(name))
+// newCluster configures a cluster, but starts no node.
+func newCluster(t *testing.T, nodes int, settings ...localcluster.Setting) *cluster {
+	return &cluster{
+		Cluster: harness.NewCluster(t, localcluster.Options{Nodes: nodes, Settings: settings}),
+		t:       t,
+		binary:  harness.Binary(t),
 	}
-	p.eventually(30*time.Second, "an update passes", func() string {
-		if out, code := p.run("set", "a", "1"); code != 0 {
-			return out
+}
+
+// startCluster starts a new cluster and sets the key "a" to "1".
+func startCluster(t *testing.T, nodes int, settings ...localcluster.Setting) *cluster {
+	c := newCluster(t, nodes, settings...)
+	c.startAll()
+	return c
+}
+
+// startAll starts the nodes that are not running, and sets the key "a" to "1".
+func (c *cluster) startAll() {
+	c.t.Helper()
+	require.NoError(c.t, harness.StartAll(c.Cluster))
+	c.waitWritable()
+}
+
+// waitWritable waits until it can set the key "a" to "1".
+func (c *cluster) waitWritable() {
+	c.t.Helper()
+	c.waitForSuccess(startTimeout, "set", "a", "1")
+}
+
+// waitForSuccess repeats an arakoon command until it succeeds.
+func (c *cluster) waitForSuccess(timeout time.Duration, args ...string) {
+	c.t.Helper()
+	waitFor(c.t, timeout, func() error {
+		if out, status := c.run(args...); status != 0 {
+			return fmt.Errorf("arakoon %v exits with status %d: %s", args, status, out)
 		}
-		return ""
+		return nil
 	})
 }
 
-// run runs a command of the command line and returns what it said, and its exit code.
-func (p *trial) run(args ...string) (out string, code int) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+// waitForFailure repeats an arakoon command until it fails with the given text in its output.
+func (c *cluster) waitForFailure(timeout time.Duration, text string, args ...string) {
+	c.t.Helper()
+	waitFor(c.t, timeout, func() error {
+		if out, status := c.run(args...); status == 0 || !strings.Contains(out, text) {
+			return fmt.Errorf("arakoon %v should fail with %q, but exits with status %d: %s", args, text, status, out)
+		}
+		return nil
+	})
+}
+
+func (c *cluster) waitHealthy(node string) {
+	c.t.Helper()
+	c.waitForSuccess(harness.Timeout, "node", "health", node)
+}
+
+// roles waits for a master, and returns its name and those of the other nodes.
+func (c *cluster) roles() (master string, followers []string) {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), 20*time.Second)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, binary, args...)
-	return p.finish(cmd)
+	master, err := c.WaitMaster(ctx)
+	require.NoError(c.t, err)
+	return master, slices.DeleteFunc(c.Names(), func(name string) bool { return name == master })
 }
 
-func (p *trial) finish(cmd *exec.Cmd) (out string, code int) {
-	cmd.Env = append(os.Environ(), "ARAKOON_CONFIG="+p.ConfigPath(), "GORACE=atexit_sleep_ms=0")
-	b, _ := cmd.CombinedOutput() // the code says how it ended
-	return string(b), cmd.ProcessState.ExitCode()
+func (c *cluster) home(node string) string { return c.Config().Node(node).Home }
+
+// serverArgs returns the command line that runs a node.
+func (c *cluster) serverArgs(node string) []string {
+	return []string{c.binary, "server", "--config", c.ConfigPath(), "--node", node}
 }
 
-// ok runs a command that must succeed.
-func (p *trial) ok(args ...string) string {
-	p.Helper()
-	out, code := p.run(args...)
-	require.Zero(p, code, "arakoon %v: %s", args, out)
+// run runs an arakoon command, and returns its combined output and its exit status.
+func (c *cluster) run(args ...string) (out string, status int) {
+	c.t.Helper()
+	return c.runProgram(nil, append([]string{c.binary}, args...)...)
+}
+
+// mustRun runs an arakoon command that must succeed, and returns its combined output.
+func (c *cluster) mustRun(args ...string) string {
+	c.t.Helper()
+	out, status := c.run(args...)
+	require.Zero(c.t, status, "arakoon %v: %s", args, out)
 	return out
 }
 
-// eventually waits until look finds nothing missing any more; look says what is.
-func (p *trial) eventually(within time.Duration, what string, look func() (missing string)) {
-	p.Helper()
-	for end := time.Now().Add(within); ; time.Sleep(100 * time.Millisecond) {
-		missing := look()
-		if missing == "" {
-			return
-		}
-		require.False(p, time.Now().After(end), "%s: not within %v: %s", what, within, missing)
+// runProgram is like run for any program.
+func (c *cluster) runProgram(stdin []byte, argv ...string) (out string, status int) {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), harness.Timeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	cmd.Env = append(os.Environ(), "ARAKOON_CONFIG="+c.ConfigPath())
+	cmd.Stdin = bytes.NewReader(stdin)
+	output, err := cmd.CombinedOutput()
+	require.NotNil(c.t, cmd.ProcessState, "starting %v: %v", argv, err)
+	return string(output), cmd.ProcessState.ExitCode()
+}
+
+// writeValues writes count incompressible values of size bytes, cycling through the given number
+// of keys. Every update must succeed.
+func (c *cluster) writeValues(count, size, keys int) {
+	c.t.Helper()
+	value := make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{1}).Read(value) // It never fails.
+	for i := range count {
+		out, status := c.runProgram(value, c.binary, "--timeout", "20s", "set", fmt.Sprint("k", i%keys), "-")
+		require.Zero(c.t, status, "update %d of %d failed: %s", i+1, count, out)
 	}
 }
 
-// lives wants every node to run.
-func (p *trial) lives() {
-	p.Helper()
-	require.NoError(p, p.Failed())
+// waitFor fails the test unless check returns nil within the timeout.
+func waitFor(t *testing.T, timeout time.Duration, check func() error) {
+	t.Helper()
+	require.NoError(t, harness.Poll(t.Context(), timeout, check))
 }
 
-// read returns the content of a file, empty if there is none.
-func read(path string) string {
-	b, _ := os.ReadFile(path) // a missing file says nothing
-	return string(b)
+// mustExec runs a program that must succeed.
+func mustExec(t *testing.T, program string, args ...string) {
+	t.Helper()
+	_, err := harness.Output("", program, args...)
+	require.NoError(t, err)
+}
+
+// startProcess starts a process, and kills its process group when the test ends. If the test
+// fails, it logs the output of the process.
+func startProcess(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
+	log, err := os.Create(filepath.Join(t.TempDir(), "output"))
+	require.NoError(t, err)
+	defer log.Close()
+	if cmd.Stdout == nil {
+		cmd.Stdout = log
+	}
+	if cmd.Stderr == nil {
+		cmd.Stderr = log
+	}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
+	require.NoError(t, cmd.Start())
+	t.Cleanup(func() {
+		// Once the test has waited for the process, its ID may belong to another one.
+		if cmd.ProcessState == nil {
+			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+			_ = cmd.Wait()
+		}
+		if t.Failed() {
+			t.Logf("output of %v:\n%s", cmd.Args, readFile(t, log.Name()))
+		}
+	})
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(content)
+}
+
+// writeFile writes a file that every user can read, and creates its directory if necessary.
+func writeFile(t *testing.T, path, content string) {
+	t.Helper()
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o644))
+}
+
+// readDoc returns the content of a file below the repository's docs directory.
+func readDoc(t *testing.T, name string) string {
+	t.Helper()
+	return readFile(t, filepath.Join(harness.Root(t), "docs", name))
 }

@@ -1,4 +1,4 @@
-//go:build outside && names
+//go:build e2e && linux
 
 package system
 
@@ -11,108 +11,117 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// kubernetes plays the manifests with processes.
-type kubernetes struct {
-	*network
-	objects map[string]*object
-	set     *object // the StatefulSet
-	spec    podSpec
-	pods    []*pod
-}
-
-// Three pods start before their names are known. Then the master's machine is lost and its pod comes back
-// elsewhere; the other two are rolled, each to an address that another pod has had.
-func TestNames_Kubernetes(t *testing.T) {
+// Three pods start before their names resolve. Then the master's machine fails, and its pod
+// returns with a new address. The other two pods are restarted in turn, each with an address that
+// another pod had before.
+func TestKubernetesPodsSurviveRescheduling(t *testing.T) {
 	k := newKubernetes(t)
-	k.firstStart()
-	k.underLoad("kubernetes", 3*core.DefaultLease, func() {
-		order := k.masterFirst(k.set.Metadata.Name + "-")
-		k.replace(k.pods[order[0]], (*pod).crash, addressOf(20))
-		k.replace(k.pods[order[1]], (*pod).terminate, addressOf(10+order[0]))
-		k.replace(k.pods[order[2]], (*pod).terminate, addressOf(10+order[1]))
-		k.await("arakoon set rolled yes")
+	k.startPods()
+	k.recordIncarnation()
+	k.underLoad(3*core.DefaultLease, func() {
+		order := k.masterFirst(k.statefulSet.Metadata.Name + "-")
+		k.replace(k.pods[order[0]], (*pod).crash, hostAddress(20))
+		k.replace(k.pods[order[1]], (*pod).terminate, hostAddress(10+order[0]))
+		k.replace(k.pods[order[2]], (*pod).terminate, hostAddress(10+order[1]))
+		k.waitForSuccess("arakoon set rolled yes")
 	})
 }
 
+// kubernetes simulates a Kubernetes cluster that runs the manifests, with one process per pod.
+type kubernetes struct {
+	*network
+	objects     map[string]*object
+	statefulSet *object
+	spec        podSpec
+	pods        []*pod
+}
+
 func newKubernetes(t *testing.T) *kubernetes {
-	k := &kubernetes{network: newNetwork(t, "search default.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n"), objects: readManifests(t)}
-	k.set = k.object("StatefulSet/arakoon")
-	k.spec = k.set.Spec.Template.Spec
-	service := k.object("Service/" + k.set.Spec.ServiceName).Spec
-	require.True(t, service.ClusterIP == "None" && service.PublishNotReady, "pods that aren't ready have no names, so none gets ready")
-	require.Equal(t, "Parallel", k.set.Spec.Management, "the second pod waits for the first, which isn't ready alone")
-	k.followDocument()
-	for i := range k.set.Spec.Replicas {
+	const resolvOptions = "search default.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n"
+	harness.RequireTools(t, "unshare", "chroot", "hostname")
+	k := &kubernetes{network: newNetwork(t, resolvOptions), objects: readManifests(t)}
+	k.statefulSet = k.object("StatefulSet/arakoon")
+	k.spec = k.statefulSet.Spec.Template.Spec
+
+	// A pod becomes ready only when it has peers, so it must start and resolve before it is ready.
+	service := k.object("Service/" + k.statefulSet.Spec.ServiceName).Spec
+	require.Equal(t, "None", service.ClusterIP, "clusterIP")
+	require.True(t, service.PublishNotReady, "publishNotReadyAddresses")
+	require.Equal(t, "Parallel", k.statefulSet.Spec.Management, "podManagementPolicy")
+
+	k.runInstallGuide()
+	for i := range k.statefulSet.Spec.Replicas {
 		k.pods = append(k.pods, k.newPod(i))
 	}
 	return k
 }
 
 func (k *kubernetes) object(name string) *object {
-	require.Contains(k, k.objects, name, "the manifests lack an object")
+	require.Contains(k.t, k.objects, name, "the manifests lack an object")
 	return k.objects[name]
 }
 
-// kubectl knows only "-n NAMESPACE create secret generic NAME --from-file=FILE...", and copies the files.
-const kubectl = `kubectl() { [ "$3" != create ] || { name=$6; shift 6; install -D -t secrets/$name "${@#--from-file=}"; }; }`
+// fakeKubectl is a shell function that implements
+// "kubectl -n NAMESPACE create secret generic NAME --from-file=FILE..." by copying the files to
+// secrets/NAME. It ignores other commands.
+const fakeKubectl = `kubectl() { [ "$3" != create ] || { name=$6; shift 6; install -D -t secrets/$name "${@#--from-file=}"; }; }`
 
-// followDocument runs the commands of the section "Kubernetes" in docs/install.md.
-func (k *kubernetes) followDocument() {
-	_, section, _ := strings.Cut(read("../../../docs/install.md"), "\n## Kubernetes\n")
+// runInstallGuide runs the commands of the section "Kubernetes" in docs/install.md.
+func (k *kubernetes) runInstallGuide() {
+	_, section, _ := strings.Cut(readDoc(k.t, "install.md"), "\n## Kubernetes\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	script := kubectl
-	for _, line := range regexp.MustCompile(`(?m)^    \$ (.*)$`).FindAllStringSubmatch(section, -1) {
-		script += "\n" + line[1]
-	}
-	k.write(filepath.Join(k.dir, filepath.Base(manifestsFile)), read(manifestsFile), 0o644)
-	k.do("%s", script)
+	commands := submatches(`(?m)^    \$ (.*)$`, section)
+	require.NotEmpty(k.t, commands, "docs/install.md has no commands for Kubernetes")
+	writeFile(k.t, filepath.Join(k.dir, filepath.Base(manifestsFile)), readDoc(k.t, manifestsFile))
+	k.mustRun("%s\n%s", fakeKubectl, strings.Join(commands, "\n"))
 }
 
-// firstStart starts all pods. They live, and aren't ready, until their names are known.
-func (k *kubernetes) firstStart() {
+// startPods starts all pods, and checks that they are live but not ready until their names resolve.
+func (k *kubernetes) startPods() {
 	for i, p := range k.pods {
-		p.start(addressOf(10 + i))
+		p.start(hostAddress(10 + i))
 	}
-	time.Sleep(2 * time.Second)
+	time.Sleep(2 * time.Second) // Let the nodes run into failed lookups.
 	for _, p := range k.pods {
-		require.Empty(k, p.ask(p.Liveness), "%s would be restarted for lack of peers", p.name)
-		require.NotEmpty(k, p.ask(p.Readiness), "%s is ready without peers", p.name)
+		require.NoError(k.t, p.check(p.Liveness), "%s would be restarted because it has no peers", p.name)
+		require.Error(k.t, p.check(p.Readiness), "%s is ready although it has no peers", p.name)
 	}
 	for _, p := range k.pods {
 		p.publish()
 	}
 	for _, p := range k.pods {
-		p.awaitReady()
+		p.waitFor(p.Readiness)
 	}
-	k.noteIncarnation()
 }
 
-// noteIncarnation puts the last line of a pod's "arakoon status" into the ConfigMap.
-func (k *kubernetes) noteIncarnation() {
-	out, err := k.pods[0].command("status").CombinedOutput()
-	require.NoError(k, err, "arakoon status in a pod: %s", out)
-	line := regexp.MustCompile(`(?m)^cluster_incarnation = \w+\n\z`).Find(out)
-	require.NotEmpty(k, line, "arakoon status in a pod doesn't end with cluster_incarnation: %s", out)
+// recordIncarnation copies the last line of "arakoon status" into the ConfigMap, as an operator
+// does after the first start.
+func (k *kubernetes) recordIncarnation() {
+	out, err := combinedOutput(k.pods[0].arakoon("status"))
+	require.NoError(k.t, err)
+	line := regexp.MustCompile(`(?m)^cluster_incarnation = \w+\n\z`).FindString(out)
+	require.NotEmpty(k.t, line, "the output of arakoon status does not end with cluster_incarnation: %s", out)
 	files := k.object("ConfigMap/arakoon").Data
-	files["arakoon.ini"] = strings.Replace(files["arakoon.ini"], "[global]\n", "[global]\n"+string(line), 1)
+	files["arakoon.ini"] = strings.Replace(files["arakoon.ini"], "[global]\n", "[global]\n"+line, 1)
 	for _, p := range k.pods {
-		p.mountVolumes()
+		p.updateVolumes()
 	}
 }
 
-// replace ends a pod, and starts it at another address once the others serve without it. For two seconds
-// more its name means the old one, as from a cache. In the end all pods live and are ready.
-func (k *kubernetes) replace(p *pod, end func(*pod), address string) {
-	end(p)
-	k.await("arakoon set without %s", p.name)
+// replace stops a pod, waits until the cluster serves without it, and starts it with a new address.
+// It returns when all pods are live and ready.
+func (k *kubernetes) replace(p *pod, stop func(*pod), address string) {
+	stop(p)
+	k.waitForSuccess("arakoon set without %s", p.name)
 	p.start(address)
-	time.Sleep(2 * time.Second)
+	time.Sleep(2 * time.Second) // The name keeps its old address for a while, as in a DNS cache.
 	p.publish()
 	for _, p := range k.pods {
-		require.Empty(k, p.ask(p.Liveness), "%s fails its liveness probe", p.name)
-		p.awaitReady()
+		require.NoError(k.t, p.check(p.Liveness), "liveness probe of %s", p.name)
+		p.waitFor(p.Readiness)
 	}
 }

@@ -1,157 +1,138 @@
-//go:build outside
+//go:build e2e && linux
 
 package system
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
-	"syscall"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// firstConfiguration is the first file that the documents show, as it stands.
-func firstConfiguration(t *testing.T) string {
-	block := regexp.MustCompile(`(?m)^    \[global\]\n(    .*\n|\n)+`).FindString(read("../../../docs/configuration.md"))
-	require.NotEmpty(t, block, "docs/configuration.md shows no configuration")
-	return regexp.MustCompile(`(?m)^    `).ReplaceAllString(block, "")
-}
-
-// The first configuration that the documents show starts on three machines.
-func TestFirstConfiguration(t *testing.T) {
-	situation(t)
-	text := firstConfiguration(t)
-	var addresses []string
-	for _, m := range regexp.MustCompile(`(?m)^ip = (\S+)$`).FindAllStringSubmatch(text, -1) {
-		addresses = append(addresses, m[1])
-	}
+// The first example in docs/configuration.md works unchanged on three machines.
+func TestDocumentedConfigurationRunsOnThreeMachines(t *testing.T) {
+	block := regexp.MustCompile(`(?m)^    \[global\]\n(    .*\n|\n)+`).FindString(readDoc(t, "configuration.md"))
+	require.NotEmpty(t, block, "docs/configuration.md has no example")
+	text := regexp.MustCompile(`(?m)^    `).ReplaceAllString(block, "")
+	addresses := submatches(`(?m)^ip = (\S+)$`, text)
+	names := submatches(`(?m)^\[(arakoon_\d)\]$`, text)
+	homes := submatches(`(?m)^home = (\S+)$`, text)
 	require.Len(t, addresses, 3, text)
-	home := regexp.MustCompile(`(?m)^home = (\S+)$`).FindStringSubmatch(text)[1]
-	names := regexp.MustCompile(`(?m)^\[(arakoon_\d)\]$`).FindAllStringSubmatch(text, -1)
-	file := filepath.Join(t.TempDir(), "arakoon.ini")
-	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
-	m := newMachines(t, addresses...)
-	mountPoint(t, home)
-	for i := range addresses {
-		own := t.TempDir() // what the machine has at home
-		cmd := m.on(i, "sh", "-c", fmt.Sprintf("mount --bind %s %s && exec %s server --config %s --node %s", own, home, binary, file, names[i][1]))
-		startBeside(t, cmd)
-	}
-	var out []byte
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(200 * time.Millisecond) {
-		var err error
-		if out, err = m.on(1, binary, "--config", file, "set", "colour", "green").CombinedOutput(); err == nil {
-			break
-		}
-		require.True(t, time.Now().Before(end), "no update within 30 s: %s", out)
-	}
-	out, err := m.on(2, binary, "--config", file, "get", "colour").CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	require.Equal(t, "green\n", string(out))
+	require.Len(t, names, 3, text)
+	require.NotEmpty(t, homes, text)
+	configPath := filepath.Join(t.TempDir(), "arakoon.ini")
+	writeFile(t, configPath, text)
 
-	// Each machine has its admin port on 127.0.0.1. None is taken for another one's.
-	out, err = m.on(1, binary, "--config", file, "status").CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	m := newMachines(t, addresses...)
+	binary := harness.Binary(t)
+	makeMountPoint(t, homes[0])
 	for i, name := range names {
-		require.Regexp(t, `(?m)^`+name[1]+` +\w.* +arakoon_\d `, string(out), "machine %d", i)
+		script := fmt.Sprintf("mount --bind %s %s && exec %s server --config %s --node %s", harness.Dir(t), homes[0], binary, configPath, name)
+		startProcess(t, m.command(i, "sh", "-c", script))
 	}
-	out, err = m.on(1, binary, "--config", file, "node", "health", names[0][1]).CombinedOutput()
-	require.Error(t, err)
-	require.Contains(t, string(out), "open to its own machine only")
-}
-
-// mountPoint makes a folder if there is none, and removes what it made.
-func mountPoint(t *testing.T, dir string) {
-	for at := dir; ; at = filepath.Dir(at) {
-		if _, err := os.Stat(at); err == nil {
-			break
-		}
-		t.Cleanup(func() { _ = os.Remove(at) }) // in the order of the calls: what is below goes first
+	arakoon := func(machine int, args ...string) (string, error) {
+		return m.output(machine, append([]string{binary, "--config", configPath}, args...)...)
 	}
-	require.NoError(t, os.MkdirAll(dir, 0o755))
-}
 
-// startBeside starts a process that ends with the test.
-func startBeside(t *testing.T, cmd *exec.Cmd) {
-	t.Helper()
-	log, err := os.Create(filepath.Join(t.TempDir(), "out"))
-	require.NoError(t, err)
-	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
-	require.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		_ = cmd.Wait() // it was killed
-		if t.Failed() {
-			t.Logf("%v: %s", cmd.Args, read(log.Name()))
-		}
+	waitFor(t, startTimeout, func() error {
+		_, err := arakoon(1, "set", "colour", "green")
+		return err
 	})
+	out, err := arakoon(2, "get", "colour")
+	require.NoError(t, err)
+	require.Equal(t, "green\n", out)
+
+	// Every admin port is on 127.0.0.1, and the local one must not be mistaken for another node's.
+	out, err = arakoon(1, "status")
+	require.NoError(t, err)
+	for _, name := range names {
+		require.Regexp(t, `(?m)^`+name+` +\w.* +arakoon_\d `, out)
+	}
+	_, err = arakoon(1, "node", "health", names[0])
+	require.ErrorContains(t, err, "open to its own machine only")
 }
 
-// The machine of the master is unplugged while a client without a deadline waits for its
-// answer. The call ends, for others serve.
-func TestUnpluggedMaster(t *testing.T) {
-	situation(t)
-	addresses := []string{"10.9.0.10", "10.9.0.11", "10.9.0.12"}
-	m := newMachines(t, addresses...)
-	var text strings.Builder
-	text.WriteString("[global]\ncluster = n0, n1, n2\ncluster_id = away\nlease_period = 2\n")
-	cfg := client.Config{Cluster: "away"}
-	for i, address := range addresses {
-		fmt.Fprintf(&text, "\n[n%d]\nip = %s\nclient_port = 4000\nmessaging_port = 4010\nadmin_port = 4020\nhome = %s\nlog_level = info\n", i, address, t.TempDir())
-		cfg.Nodes = append(cfg.Nodes, client.Node{Name: fmt.Sprintf("n%d", i), Addresses: []string{address + ":4000"}})
+// submatches returns the first group of every match of pattern in text.
+func submatches(pattern, text string) []string {
+	var groups []string
+	for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+		groups = append(groups, match[1])
 	}
-	file := filepath.Join(t.TempDir(), "away.ini")
-	require.NoError(t, os.WriteFile(file, []byte(text.String()), 0o600))
-	for i := range addresses {
-		startBeside(t, m.on(i, binary, "server", "--config", file, "--node", fmt.Sprintf("n%d", i)))
-	}
-	var master int
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(200 * time.Millisecond) {
-		out, err := m.on(0, binary, "--config", file, "master", "show").Output()
-		if n, _ := fmt.Sscanf(string(out), "n%d", &master); err == nil && n == 1 {
-			break
-		}
-		require.True(t, time.Now().Before(end), "no master within 30 s")
-	}
-	writer := m.on((master+1)%3, os.Args[0], "-test.run=^TestWriteUntilOneTakesLong$")
-	writer.Env = append(os.Environ(), "OUTSIDE_WRITER="+file)
-	startBeside(t, writer)
-	time.Sleep(2 * time.Second)
-	m.unplug(master)
-	ended := make(chan struct{})
-	go func() { _, _ = writer.Process.Wait(); close(ended) }()
-	select {
-	case <-ended:
-	case <-time.After(client.DefaultAnswerTimeout + 10*time.Second):
-		t.Error("an update without a deadline still waits, 40 s after the master was unplugged")
-	}
+	return groups
 }
 
-// TestWriteUntilOneTakesLong is the client of TestUnpluggedMaster, in a process on another
-// machine; by itself it does nothing.
-func TestWriteUntilOneTakesLong(t *testing.T) {
-	if os.Getenv("OUTSIDE_WRITER") == "" {
+// makeMountPoint creates a directory and its missing parents until the test ends.
+func makeMountPoint(t *testing.T, dir string) {
+	if _, err := os.Stat(dir); err == nil {
 		return
 	}
-	cfg := client.Config{Cluster: "away"}
-	for i := range 3 {
-		cfg.Nodes = append(cfg.Nodes, client.Node{Name: fmt.Sprintf("n%d", i), Addresses: []string{fmt.Sprintf("10.9.0.1%d:4000", i)}})
+	makeMountPoint(t, filepath.Dir(dir))
+	require.NoError(t, os.Mkdir(dir, 0o755))
+	t.Cleanup(func() { _ = os.Remove(dir) })
+}
+
+// When the master's machine is unplugged, no connection is closed. An update without a deadline
+// must still return.
+func TestUpdateReturnsWhenMasterIsUnplugged(t *testing.T) {
+	addresses := []string{hostAddress(10), hostAddress(11), hostAddress(12)}
+	m := newMachines(t, addresses...)
+	binary := harness.Binary(t)
+	// Zero selects the default. Five seconds is the time within which a running node responds.
+	cfg := client.Config{Cluster: "unplugged", AnswerTimeout: harness.Size(0, 5*time.Second)}
+	text := "[global]\ncluster = n0, n1, n2\ncluster_id = unplugged\nlease_period = 2\n"
+	for i, address := range addresses {
+		text += fmt.Sprintf("\n[n%d]\nip = %s\nclient_port = 4000\nmessaging_port = 4010\nadmin_port = 4020\nhome = %s\nlog_level = info\n",
+			i, address, harness.Dir(t))
+		cfg.Nodes = append(cfg.Nodes, client.Node{Name: fmt.Sprint("n", i), Addresses: []string{address + ":4000"}})
 	}
+	configPath := filepath.Join(t.TempDir(), "arakoon.ini")
+	writeFile(t, configPath, text)
+	for i, node := range cfg.Nodes {
+		startProcess(t, m.command(i, binary, "server", "--config", configPath, "--node", node.Name))
+	}
+	var master int
+	waitFor(t, startTimeout, func() error {
+		out, err := harness.Output("", "ip", "netns", "exec", m.namespace(0), binary, "--config", configPath, "master", "show")
+		if err == nil {
+			_, err = fmt.Sscanf(out, "n%d", &master)
+		}
+		return err
+	})
+
+	cfg.Dial = m.dialer((master + 1) % len(addresses))
 	c, err := client.New(cfg)
 	require.NoError(t, err)
-	for took := time.Duration(0); took < time.Second; {
-		began := time.Now()
-		_ = c.Set(context.Background(), "k", nil) // whatever it says, it ends
-		took = time.Since(began)
+	defer c.Close()
+	ctx := t.Context() // It has no deadline.
+	waitFor(t, startTimeout, func() error { return c.Set(ctx, "k", nil) })
+
+	var unplugged atomic.Bool
+	returned := make(chan error, 1)
+	go func() {
+		for !unplugged.Load() && ctx.Err() == nil {
+			_ = c.Set(ctx, "k", nil) // Any result is acceptable.
+		}
+		// At least one update starts after the master is gone.
+		returned <- c.Set(ctx, "k", nil)
+	}()
+	m.unplug(master)
+	unplugged.Store(true)
+
+	start := time.Now()
+	limit := cmp.Or(cfg.AnswerTimeout, client.DefaultAnswerTimeout) + 10*time.Second
+	select {
+	case err := <-returned:
+		t.Logf("the last update returned after %v with error %v", time.Since(start).Round(time.Millisecond), err)
+	case <-time.After(limit):
+		t.Fatalf("an update is still blocked %v after the master was unplugged", limit)
 	}
 }

@@ -1,4 +1,4 @@
-//go:build outside && names
+//go:build e2e && linux
 
 package system
 
@@ -6,16 +6,41 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 )
 
-const manifestsFile = "../../../docs/deploy/kubernetes.yaml"
+// manifestsFile is relative to the docs directory.
+const manifestsFile = "deploy/kubernetes.yaml"
 
-// object has the fields that are played, of all kinds in the manifests.
+func TestKubernetesManifestsMatchSchema(t *testing.T) {
+	const validator = "kubernetes-validate==1.37.0"
+	harness.RequireTools(t, "python3")
+	venv := t.TempDir()
+	if _, err := harness.Output("", "python3", "-m", "venv", venv); err != nil {
+		harness.Skip(t, "this test needs Python's venv module: %v", err)
+	}
+	if _, err := harness.Output("", filepath.Join(venv, "bin/pip"), "install", "--quiet", "--disable-pip-version-check", validator); err != nil {
+		harness.Skip(t, "this test needs %s from PyPI: %v", validator, err)
+	}
+
+	path := filepath.Join(harness.Root(t), "docs", manifestsFile)
+	out, err := combinedOutput(exec.Command(filepath.Join(venv, "bin/kubernetes-validate"), "--strict", path))
+	require.NoError(t, err)
+	// The validator only warns about a kind that its schema lacks, so count the objects that passed.
+	kinds := submatches(`(?m)^kind:(.*)`, readFile(t, path))
+	require.NotEmpty(t, kinds)
+	require.Len(t, submatches(`(?m)^INFO(.*) passed `, out), len(kinds), out)
+}
+
+// object holds the fields of any kind of Kubernetes object that the simulated cluster uses.
 type object struct {
 	Kind     string
 	Metadata struct{ Name, Namespace string }
@@ -71,16 +96,17 @@ type volume struct {
 	}
 }
 
-// readManifests returns the objects by "KIND/NAME".
+// readManifests returns the objects of the manifests, keyed by "KIND/NAME".
 func readManifests(t *testing.T) map[string]*object {
-	all := map[string]*object{}
-	for decoder := yaml.NewDecoder(strings.NewReader(read(manifestsFile))); ; {
+	objects := map[string]*object{}
+	decoder := yaml.NewDecoder(strings.NewReader(readDoc(t, manifestsFile)))
+	for {
 		o := &object{}
 		err := decoder.Decode(o)
 		if errors.Is(err, io.EOF) {
-			return all
+			return objects
 		}
 		require.NoError(t, err, manifestsFile)
-		all[o.Kind+"/"+o.Metadata.Name] = o
+		objects[o.Kind+"/"+o.Metadata.Name] = o
 	}
 }

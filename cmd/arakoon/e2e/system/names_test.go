@@ -1,4 +1,4 @@
-//go:build outside && names
+//go:build e2e && linux
 
 package system
 
@@ -11,78 +11,82 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// hostName is that of the machine of node arakoon_I.
-func hostName(i int) string { return fmt.Sprintf("db%d.example.org", i) }
-
-// newNamedNetwork has a name for each machine, and a file with two nodes.
-func newNamedNetwork(t *testing.T) *network {
-	n := newNetwork(t, "")
-	for i := range 3 {
-		n.resolver.set(hostName(i), addressOf(10+i))
-	}
-	require.NoError(t, os.Mkdir(filepath.Join(n.dir, "home"), 0o700))
-	n.do("arakoon init --cluster ricky --home $PWD/home %s %s", hostName(0), hostName(1))
-	return n
-}
-
-// startNode runs a server that finds its node by the machine's address.
-func (n *network) startNode(i int) {
-	startBeside(n.T, n.shell(i, "mount --bind "+n.TempDir()+" home; exec arakoon server"))
-}
-
-// editFile applies a script of sed to the operator's file.
-func (n *network) editFile(script string) { n.do("sed -i -E '%s' arakoon.ini", script) }
-
-// namedAdminPorts gives each node's admin_ip the name that its ip has, and shows its log after a failure.
-const namedAdminPorts = `/^(admin_ip|log_sinks)/d; s/^ip = (.*)/&\nadmin_ip = \1\nlog_sinks = console:/`
-
-// Each machine gets another address while its node runs, as from a DHCP server; the last one gets
-// the master's old address. The resolver learns of it a second later. Clients wait for less than if
-// the master had died.
-func TestNames_AddressesChange(t *testing.T) {
+// Each machine gets a new address while its node runs, as from a DHCP server, and DNS follows a
+// second later. The last machine gets the master's old address. Clients must wait less than they
+// would if the master had crashed.
+func TestHostNamesFollowAddressChanges(t *testing.T) {
 	n := newNamedNetwork(t)
-	n.growToThree()
-	n.underLoad("dhcp", core.DefaultLease, func() {
+	n.startNode(0)
+	n.startNode(1)
+	n.waitForSuccess("arakoon set colour green")
+	n.mustRun("arakoon config node %s", hostName(2))
+	n.exposeAdminPorts()
+	n.startNode(2)
+	n.mustRun("arakoon member add --timeout %v arakoon_2", harness.Timeout)
+
+	n.underLoad(core.DefaultLease, func() {
 		order := n.masterFirst("arakoon_")
 		for step, host := range []int{20, 21, 10 + order[0]} {
-			n.readdress(order[step], addressOf(host))
+			machine := order[step]
+			n.setAddress(machine, hostAddress(host))
 			time.Sleep(time.Second)
-			n.resolver.set(hostName(order[step]), addressOf(host))
-			n.awaitFollows(order[step])
-			time.Sleep(5 * time.Second) // the old address stays silent: its next owner would reset connections
+			n.resolver.set(hostName(machine), hostAddress(host))
+			n.waitReachable(machine)
+			// Leave the old address unused for a while. Its next owner would reset the stale
+			// connections, and so hide a client or node that does not give up on them.
+			time.Sleep(5 * time.Second)
 		}
-		n.do("arakoon status")
+		n.mustRun("arakoon status")
 	})
 }
 
-func (n *network) growToThree() {
-	n.editFile(namedAdminPorts)
-	n.startNode(0)
-	n.startNode(1)
-	n.await("arakoon set colour green")
-	n.do("arakoon config node %s", hostName(2))
-	n.editFile(namedAdminPorts)
-	n.startNode(2)
-	n.do("arakoon member add --timeout %v arakoon_2", patience)
-}
-
-// awaitFollows waits until a node has a new update, and answers by its name at both ports.
-func (n *network) awaitFollows(i int) {
-	n.await("arakoon set moved/%d yes", i)
-	n.await("arakoon --cluster ricky --endpoints arakoon_%d=%s:4000 --tls-ca-cert arakoon-tls/ca.crt --tls-cert arakoon-tls/admin.crt get --local moved/%[1]d", i, hostName(i))
-	n.await("arakoon node health arakoon_%d", i)
-}
-
-// The resolver takes longer for an answer than nodes and clients give a connection, as when the first
+// A lookup takes longer than the dial timeout of nodes and clients, as it does when the first
 // server in resolv.conf is down.
-func TestNames_SlowResolver(t *testing.T) {
+func TestHostNamesWorkWithSlowDNS(t *testing.T) {
 	n := newNamedNetwork(t)
 	n.resolver.delay.Store(int64(2500 * time.Millisecond))
-	n.editFile(namedAdminPorts)
 	n.startNode(0)
 	n.startNode(1)
-	n.await("arakoon set colour green")
+	n.waitForSuccess("arakoon set colour green")
+}
+
+// hostName returns the name of the machine that runs node arakoon_<machine>.
+func hostName(machine int) string { return fmt.Sprintf("db%d.example.org", machine) }
+
+// newNamedNetwork returns a network with three named machines, and a configuration for the first two.
+func newNamedNetwork(t *testing.T) *network {
+	n := newNetwork(t, "")
+	for i := range 3 {
+		n.resolver.set(hostName(i), hostAddress(10+i))
+	}
+	require.NoError(t, os.Mkdir(filepath.Join(n.dir, "home"), 0o700))
+	n.mustRun("arakoon init --cluster ricky --home $PWD/home %s %s", hostName(0), hostName(1))
+	n.exposeAdminPorts()
+	return n
+}
+
+// exposeAdminPorts sets each node's admin_ip to its host name. It also makes the nodes log to the
+// console, so that a failed test shows their logs.
+func (n *network) exposeAdminPorts() {
+	const script = `/^(admin_ip|log_sinks)/d; s/^ip = (.*)/&\nadmin_ip = \1\nlog_sinks = console:/`
+	n.mustRun("sed -i -E '%s' arakoon.ini", script)
+}
+
+// startNode starts a server that identifies its node by the machine's address.
+func (n *network) startNode(machine int) {
+	startProcess(n.t, n.shell(machine, "mount --bind "+harness.Dir(n.t)+" home; exec arakoon server"))
+}
+
+// waitReachable waits until a node has applied a new update, and its client and admin ports
+// respond under its host name.
+func (n *network) waitReachable(machine int) {
+	const tlsFlags = "--tls-ca-cert arakoon-tls/ca.crt --tls-cert arakoon-tls/admin.crt"
+	node := fmt.Sprint("arakoon_", machine)
+	n.waitForSuccess("arakoon set moved/%s yes", node)
+	n.waitForSuccess("arakoon --cluster ricky --endpoints %s=%s:4000 %s get --local moved/%s", node, hostName(machine), tlsFlags, node)
+	n.waitForSuccess("arakoon node health %s", node)
 }

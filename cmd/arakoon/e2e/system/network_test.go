@@ -1,4 +1,4 @@
-//go:build outside && names
+//go:build e2e && linux
 
 package system
 
@@ -10,79 +10,75 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 )
 
-func init() { target = "names" }
+// operatorMachine runs the DNS server, the clients and the operator's commands. Machines 0 to 2
+// run nodes.
+const operatorMachine = 3
 
-// network is three machines for nodes, and one for the resolver, the clients and the operator.
+// hostAddress returns an address in the machines' network. Machine i starts with host number 10+i.
+func hostAddress(host int) string { return fmt.Sprint("10.9.0.", host) }
+
+// network is four machines that use a DNS server under the test's control.
 type network struct {
-	*trial
-	machines   *machines
+	*machines
+	binary     string // statically linked, as in the container image
 	resolver   *resolver
-	resolvConf string // the file that each machine has in place of /etc/resolv.conf
-	dir        string // the operator's, with arakoon.ini and the certificates
+	resolvConf string // the file that replaces /etc/resolv.conf on each machine
+	dir        string // the operator's working directory, with arakoon.ini and the certificates
 }
 
-// office is the machine that runs no node.
-const office = 3
-
-// addressOf is an address of the network. Machine i has 10+i at first.
-func addressOf(host int) string { return fmt.Sprint("10.9.0.", host) }
-
-// newNetwork makes the machines. No name is known yet; options are lines of resolv.conf.
-func newNetwork(t *testing.T, options string) *network {
-	situation(t)
-	m := newMachines(t, addressOf(10), addressOf(11), addressOf(12), addressOf(10+office))
-	n := &network{trial: &trial{T: t}, machines: m, resolver: startResolver(t, m, office), dir: t.TempDir()}
-	n.resolvConf = filepath.Join(t.TempDir(), "resolv.conf")
-	n.write(n.resolvConf, "nameserver "+addressOf(10+office)+"\n"+options, 0o644)
+// newNetwork creates a network in which no name resolves yet. resolvOptions is appended to
+// resolv.conf.
+func newNetwork(t *testing.T, resolvOptions string) *network {
+	harness.RequireTools(t, "bash", "sed")
+	m := newMachines(t, hostAddress(10), hostAddress(11), hostAddress(12), hostAddress(10+operatorMachine))
+	n := &network{
+		machines:   m,
+		binary:     harness.Build(t, harness.Program{Static: true}),
+		resolver:   startResolver(t, m, operatorMachine),
+		resolvConf: filepath.Join(t.TempDir(), "resolv.conf"),
+		dir:        harness.Dir(t),
+	}
+	writeFile(t, n.resolvConf, "nameserver "+hostAddress(10+operatorMachine)+"\n"+resolvOptions)
 	return n
 }
 
-func (n *network) write(path, text string, mode os.FileMode) {
-	require.NoError(n, os.MkdirAll(filepath.Dir(path), 0o755))
-	require.NoError(n, os.WriteFile(path, []byte(text), mode))
-}
-
-// readdress gives a machine another address. Nobody is told that the old one is gone.
-func (n *network) readdress(i int, address string) {
-	sh(n.T, "ip", "-n", n.machines.name(i), "-4", "addr", "flush", "dev", "eth0")
-	sh(n.T, "ip", "-n", n.machines.name(i), "addr", "add", address+"/24", "dev", "eth0")
-}
-
-// shell is a script that runs on a machine, in the operator's directory. What it mounts is its own.
-func (n *network) shell(i int, script string) *exec.Cmd {
-	cmd := n.machines.on(i, "bash", "-ec", "mount --bind "+n.resolvConf+" /etc/resolv.conf\n"+script)
+// shell returns a command that runs a script on a machine, in the operator's directory.
+func (n *network) shell(machine int, script string) *exec.Cmd {
+	cmd := n.command(machine, "bash", "-ec", "mount --bind "+n.resolvConf+" /etc/resolv.conf\n"+script)
 	cmd.Dir = n.dir
-	cmd.Env = []string{"PATH=" + filepath.Dir(binary) + ":" + os.Getenv("PATH"), "ARAKOON_CONFIG=" + filepath.Join(n.dir, "arakoon.ini")}
+	cmd.Env = []string{
+		"PATH=" + filepath.Dir(n.binary) + ":" + os.Getenv("PATH"),
+		"ARAKOON_CONFIG=" + filepath.Join(n.dir, "arakoon.ini"),
+	}
 	return cmd
 }
 
-// do runs a script of the operator that must succeed.
-func (n *network) do(format string, args ...any) string {
-	n.Helper()
-	script := fmt.Sprintf(format, args...)
-	out, err := n.shell(office, script).CombinedOutput()
-	require.NoError(n, err, "%s: %s", script, out)
-	return string(out)
+// mustRun runs a script on the operator's machine and returns its output. The script must succeed.
+func (n *network) mustRun(format string, args ...any) string {
+	n.t.Helper()
+	out, err := combinedOutput(n.shell(operatorMachine, fmt.Sprintf(format, args...)))
+	require.NoError(n.t, err)
+	return out
 }
 
-// await repeats a script of the operator until it succeeds.
-func (n *network) await(format string, args ...any) {
-	n.Helper()
-	script := fmt.Sprintf(format, args...)
-	n.eventually(patience, script, func() string {
-		if out, err := n.shell(office, script).CombinedOutput(); err != nil {
-			return fmt.Sprintf("%v: %s", err, out)
-		}
-		return ""
+// waitForSuccess repeats a script on the operator's machine until it succeeds.
+func (n *network) waitForSuccess(format string, args ...any) {
+	n.t.Helper()
+	waitFor(n.t, harness.Timeout, func() error {
+		_, err := combinedOutput(n.shell(operatorMachine, fmt.Sprintf(format, args...)))
+		return err
 	})
 }
 
-// masterFirst lists the machines of the nodes PREFIX0 to PREFIX2, beginning with the master's.
+// masterFirst returns the three machines that run nodes, starting with the master's. The name of
+// a node must be prefix followed by the number of its machine.
 func (n *network) masterFirst(prefix string) []int {
 	var i int
-	_, err := fmt.Sscanf(n.do("arakoon master show"), prefix+"%d", &i)
-	require.NoError(n, err, "arakoon master show names no node")
+	_, err := fmt.Sscanf(n.mustRun("arakoon master show"), prefix+"%d", &i)
+	require.NoError(n.t, err, "parsing the output of arakoon master show")
 	return []int{i, (i + 1) % 3, (i + 2) % 3}
 }

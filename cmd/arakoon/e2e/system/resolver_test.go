@@ -1,13 +1,10 @@
-//go:build outside && names
+//go:build e2e && linux
 
 package system
 
 import (
-	"errors"
 	"net"
 	"net/netip"
-	"os"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -16,19 +13,18 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 )
 
-// resolver is a DNS server that knows IPv4 addresses only.
+// resolver is a DNS server that has only A records.
 type resolver struct {
-	addresses sync.Map     // of each name, as a netip.Addr
-	delay     atomic.Int64 // of each answer, in ns
+	addresses sync.Map     // maps a name to its netip.Addr
+	delay     atomic.Int64 // the delay of each response, in nanoseconds
 }
 
-// startResolver serves on a machine until the test ends.
-func startResolver(t *testing.T, m *machines, i int) *resolver {
+// startResolver runs a DNS server on a machine until the test ends.
+func startResolver(t *testing.T, m *machines, machine int) *resolver {
 	var conn net.PacketConn
-	require.NoError(t, m.inside(i, func() (err error) {
+	require.NoError(t, m.inside(machine, func() (err error) {
 		conn, err = net.ListenPacket("udp4", ":53")
 		return err
 	}))
@@ -36,23 +32,6 @@ func startResolver(t *testing.T, m *machines, i int) *resolver {
 	r := &resolver{}
 	go r.serve(conn)
 	return r
-}
-
-// inside calls f in a machine's network. Sockets that f opens stay there. The thread must come back, and
-// not end: the processes that it has started would be killed.
-func (m *machines) inside(i int, f func() error) error {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	own, ownErr := os.Open("/proc/thread-self/ns/net")
-	other, otherErr := os.Open("/var/run/netns/" + m.name(i))
-	defer func() { _, _ = own.Close(), other.Close() }() // nothing was written
-	if err := errors.Join(ownErr, otherErr); err != nil {
-		return err
-	}
-	if err := unix.Setns(int(other.Fd()), unix.CLONE_NEWNET); err != nil {
-		return err
-	}
-	return errors.Join(f(), unix.Setns(int(own.Fd()), unix.CLONE_NEWNET))
 }
 
 func (r *resolver) set(name, address string) { r.addresses.Store(name, netip.MustParseAddr(address)) }
@@ -64,25 +43,38 @@ func (r *resolver) serve(conn net.PacketConn) {
 		if err != nil {
 			return
 		}
-		answer := r.answer(query)
-		time.AfterFunc(time.Duration(r.delay.Load()), func() { _, _ = conn.WriteTo(answer, from) }) // a lost answer is asked for again
+		response := r.respond(query)
+		time.AfterFunc(time.Duration(r.delay.Load()), func() {
+			_, _ = conn.WriteTo(response, from) // The client retries if the response is lost.
+		})
 	}
 }
 
-// answer repeats a query's id and question, and adds the address (RFC 1035, section 4.1).
-func (r *resolver) answer(query []byte) []byte {
-	const header, rcodeAt, answersAt, noSuchName, typeA = 12, 3, 7, 3, "\x00\x01"
+// respond builds the response to a query. See RFC 1035, section 4.1.
+func (r *resolver) respond(query []byte) []byte {
+	const (
+		headerSize        = 12
+		rcodeOffset       = 3
+		answerCountOffset = 7
+		nameError         = 3
+		typeA             = "\x00\x01"
+	)
 	var labels []string
-	at := header
-	for ; query[at] != 0; at += 1 + int(query[at]) {
-		labels = append(labels, string(query[at+1:][:query[at]]))
+	end := headerSize // the offset of the zero byte that terminates the name
+	for ; query[end] != 0; end += 1 + int(query[end]) {
+		labels = append(labels, string(query[end+1:][:query[end]]))
 	}
-	answer := slices.Concat(query[:2], []byte{0x85, 0x80, 0, 1, 0, 0, 0, 0, 0, 0}, query[header:at+5])
-	if address, known := r.addresses.Load(strings.Join(labels, ".")); !known {
-		answer[rcodeAt] |= noSuchName
-	} else if string(query[at+1:at+3]) == typeA {
-		answer[answersAt] = 1
-		answer = slices.Concat(answer, []byte{0xc0, header, 0, 1, 0, 1, 0, 0, 0, 0, 0, 4}, address.(netip.Addr).AsSlice())
+	// The response repeats the ID and the question.
+	response := slices.Concat(query[:2], []byte{0x85, 0x80, 0, 1, 0, 0, 0, 0, 0, 0}, query[headerSize:end+5])
+	address, known := r.addresses.Load(strings.Join(labels, "."))
+	switch {
+	case !known:
+		response[rcodeOffset] |= nameError
+	case string(query[end+1:end+3]) == typeA:
+		response[answerCountOffset] = 1
+		// The record points to the name in the question, and has a TTL of zero.
+		record := []byte{0xc0, headerSize, 0, 1, 0, 1, 0, 0, 0, 0, 0, 4}
+		response = slices.Concat(response, record, address.(netip.Addr).AsSlice())
 	}
-	return answer
+	return response
 }

@@ -1,136 +1,159 @@
-//go:build outside && names
+//go:build e2e && linux
 
 package system
 
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"slices"
 	"sync"
-	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 const (
-	patience    = time.Minute           // for whatever must happen in the end
-	writePeriod = 20 * time.Millisecond // between the beginnings of two writes, whatever becomes of them
-	writeLimit  = 10 * time.Second      // for each; so 500 are under way at most
-	writerLine  = "acknowledged=%d lost=%d gap_ms=%d\n"
+	// writerEnv holds the path of a configuration file. If it is set, the test binary calls
+	// runWriter instead of running tests.
+	writerEnv = "ARAKOON_E2E_WRITER"
+
+	writeInterval = 20 * time.Millisecond // between the starts of two writes
+	writeTimeout  = 10 * time.Second
 )
 
-// underLoad calls f while a Go client writes that knows only the names in the operator's file. No
-// acknowledged write may be lost, and none may follow the one before by more than longestGap.
-func (n *network) underLoad(name string, longestGap time.Duration, f func()) {
+// writerReport is the result of runWriter.
+type writerReport struct {
+	Acknowledged int
+	Lost         int           // acknowledged writes that could not be read back
+	LongestGap   time.Duration // the longest time without an acknowledgement
+}
+
+// underLoad calls f while a Go client writes to the cluster. It checks that no acknowledged write
+// is lost, and that acknowledgements never pause for more than maxGap.
+//
+// The client is a separate process because it must resolve host names with the network's
+// resolv.conf.
+func (n *network) underLoad(maxGap time.Duration, f func()) {
+	t := n.t
 	self, err := os.Executable()
-	require.NoError(n, err)
-	var out bytes.Buffer
-	writer := n.shell(office, "OUTSIDE_WRITER=$ARAKOON_CONFIG exec "+self+" -test.run=^TestWriteUntilInputEnds$")
-	writer.Stdout, writer.Stderr = &out, &out
-	input, err := writer.StdinPipe()
-	require.NoError(n, err)
-	require.NoError(n, writer.Start())
-	n.Cleanup(func() {
-		if writer.Process.Kill() == nil { // the test has failed before its end
-			n.Logf("the client: %v: %s", writer.Wait(), &out)
-		}
-	})
-	n.await("arakoon get load/0")
+	require.NoError(t, err)
+	var output bytes.Buffer
+	cmd := n.shell(operatorMachine, writerEnv+"=$ARAKOON_CONFIG exec "+self)
+	cmd.Stdout = &output
+	stdin, err := cmd.StdinPipe()
+	require.NoError(t, err)
+	startProcess(t, cmd)
+	n.waitForSuccess("arakoon get load/0")
+
 	f()
-	require.NoError(n, input.Close())
-	require.NoError(n, writer.Wait(), "the client failed: %s", &out)
-	n.judge(name, out.String(), longestGap)
+
+	require.NoError(t, stdin.Close())
+	require.NoError(t, cmd.Wait(), "the writer failed")
+	var report writerReport
+	require.NoError(t, json.Unmarshal(output.Bytes(), &report))
+	t.Logf("%d writes acknowledged, %d lost, longest gap %v", report.Acknowledged, report.Lost, report.LongestGap.Round(time.Millisecond))
+	assert.Zero(t, report.Lost, "acknowledged writes were lost")
+	assert.LessOrEqual(t, report.LongestGap, maxGap, "longest time without an acknowledgement")
 }
 
-func (n *network) judge(name, said string, longestGap time.Duration) {
-	var acknowledged, lost, gap int64
-	_, err := fmt.Sscanf(said, writerLine, &acknowledged, &lost, &gap)
-	require.NoError(n, err, "the client said: %s", said)
-	figures += fmt.Sprintf(" %[1]s_writes=%d %[1]s_lost=%[3]d %[1]s_gap_ms=%[4]d", name, acknowledged, lost, gap)
-	require.Zero(n, lost, "acknowledged writes are lost")
-	require.LessOrEqual(n, gap, longestGap.Milliseconds(), "for so many ms no write was acknowledged")
-}
-
-// TestWriteUntilInputEnds is the client of underLoad, in a process on another machine; by itself it
-// does nothing.
-func TestWriteUntilInputEnds(t *testing.T) {
-	if os.Getenv("OUTSIDE_WRITER") == "" {
-		return
+// runWriter writes new keys until standard input is closed. It then reads the acknowledged keys
+// back, and prints a writerReport as JSON.
+func runWriter(configPath string) error {
+	c, err := newClient(configPath)
+	if err != nil {
+		return err
 	}
-	w := &writer{client: clientOf(t, os.Getenv("OUTSIDE_WRITER"))}
-	ctx, stop := context.WithCancel(t.Context())
-	go func() { _, _ = io.Copy(io.Discard, os.Stdin); stop() }()
+	defer c.Close()
+	ctx, stop := context.WithCancel(context.Background())
+	go func() {
+		defer stop()
+		_, _ = io.Copy(io.Discard, os.Stdin)
+	}()
+
+	w := &writer{client: c}
 	w.run(ctx)
-	fmt.Printf(writerLine, len(w.keys), w.lost(t), w.gap.Milliseconds())
+	lost, err := w.countLost()
+	if err != nil {
+		return fmt.Errorf("reading the acknowledged keys: %w", err)
+	}
+	return json.NewEncoder(os.Stdout).Encode(writerReport{Acknowledged: len(w.keys), Lost: lost, LongestGap: w.longestGap})
 }
 
-func clientOf(t *testing.T, path string) *client.Client {
-	file, _, err := config.LoadClient(path)
-	require.NoError(t, err)
+// newClient returns a client that knows the nodes only by the host names in a configuration file.
+func newClient(configPath string) (*client.Client, error) {
+	file, _, err := config.LoadClient(configPath)
+	if err != nil {
+		return nil, err
+	}
 	cfg := client.Config{Cluster: file.ClusterID}
-	cfg.TLS, err = client.LoadTLS(file.TLS.CA, file.TLS.Cert, file.TLS.Key)
-	require.NoError(t, err)
+	if cfg.TLS, err = client.LoadTLS(file.TLS.CA, file.TLS.Cert, file.TLS.Key); err != nil {
+		return nil, err
+	}
 	for _, n := range file.Nodes {
 		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: []string{fmt.Sprint(n.IPs[0], ":", n.ClientPort)}})
 	}
-	c, err := client.New(cfg)
-	require.NoError(t, err)
-	return c
+	return client.New(cfg)
 }
 
-// writer stores keys, each with itself as the value.
+// writer stores keys whose value is the key itself.
 type writer struct {
 	client *client.Client
 
-	mu   sync.Mutex
-	keys []string  // acknowledged
-	last time.Time // of the newest acknowledgement
-	gap  time.Duration
+	mu         sync.Mutex
+	keys       []string // the acknowledged keys
+	lastAck    time.Time
+	longestGap time.Duration
 }
 
-// run writes until ctx ends. A gap that is still open then counts.
+// run starts a write every writeInterval until ctx ends, without waiting for earlier writes.
 func (w *writer) run(ctx context.Context) {
 	var writes sync.WaitGroup
-	w.last = time.Now()
+	w.lastAck = time.Now()
 	for i := 0; ctx.Err() == nil; i++ {
-		writes.Go(func() { w.set(fmt.Sprint("load/", i)) })
-		time.Sleep(writePeriod)
+		writes.Go(func() { w.write(fmt.Sprint("load/", i)) })
+		time.Sleep(writeInterval)
 	}
-	ended := time.Now()
+	end := time.Now()
 	writes.Wait()
-	w.gap = max(w.gap, ended.Sub(w.last))
+	w.longestGap = max(w.longestGap, end.Sub(w.lastAck)) // A gap that is still open also counts.
 }
 
-func (w *writer) set(key string) {
-	ctx, cancel := context.WithTimeout(context.Background(), writeLimit)
+func (w *writer) write(key string) {
+	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
 	if w.client.Set(ctx, key, []byte(key)) != nil {
 		return
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.keys, w.gap, w.last = append(w.keys, key), max(w.gap, time.Since(w.last)), time.Now()
+	w.keys = append(w.keys, key)
+	w.longestGap = max(w.longestGap, time.Since(w.lastAck))
+	w.lastAck = time.Now()
 }
 
-// lost counts the acknowledged keys that the cluster lacks.
-func (w *writer) lost(t *testing.T) (count int) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+func (w *writer) countLost() (int, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Timeout)
 	defer cancel()
+	lost := 0
 	for keys := range slices.Chunk(w.keys, 500) {
 		values, err := w.client.MultiGetOption(ctx, keys)
-		require.NoError(t, err, "the acknowledged keys can't be read")
+		if err != nil {
+			return 0, err
+		}
 		for i, key := range keys {
 			if string(values[i].Bytes) != key {
-				count++
+				lost++
 			}
 		}
 	}
-	return count
+	return lost, nil
 }
