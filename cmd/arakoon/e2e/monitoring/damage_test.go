@@ -1,0 +1,113 @@
+//go:build e2e && linux
+
+package monitoring
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+)
+
+func (c *target) victimStore() string { return filepath.Join(c.victimHome(), victim+".db") }
+
+func moveStore(t *testing.T, c *target) {
+	moved := c.victimStore() + ".moved"
+	require.NoError(t, os.Rename(c.victimStore(), moved))
+	t.Cleanup(func() { assert.NoError(t, os.Rename(moved, c.victimStore())) })
+}
+
+// corruptStore changes a value in the victim's store file, and makes the victim read it.
+func corruptStore(t *testing.T, c *target) {
+	const key = "on disk"
+	marker := c.storeMarker(t, key)
+	t.Cleanup(func() { // Without its store, the node fetches a new one from a peer.
+		require.NoError(t, c.Stop(victim))
+		require.NoError(t, os.Remove(c.victimStore()))
+		require.NoError(t, c.Start(victim))
+	})
+	require.NoError(t, c.Stop(victim))
+	content, err := os.ReadFile(c.victimStore())
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(c.victimStore(), bytes.ReplaceAll(content, marker, bytes.ToLower(marker)), 0o644))
+	require.NoError(t, c.Start(victim))
+
+	require.NoError(t, c.poll(func() error {
+		_ = c.readFromVictim(key) // This is expected to fail.
+		status, err := c.Brief(c.ctx, victim)
+		if err == nil && status.Store.FailedReads == 0 {
+			return errors.New("no read has reached the corrupt page")
+		}
+		return err
+	}))
+}
+
+// corruptMemory changes values that are not yet in the store file, as faulty RAM would. It needs no
+// repair, because the node repairs itself when its digest differs from that of the majority.
+func corruptMemory(t *testing.T, c *target) {
+	for i := range 3 { // A checkpoint may write a value to disk before it is corrupted.
+		marker := c.storeMarker(t, fmt.Sprint("in memory ", i))
+		overwriteInHeap(t, c.PID(victim), marker)
+	}
+}
+
+// storeMarker stores a value that repeats a random marker and is large enough for pages of its
+// own. It returns the marker when the victim has applied the update.
+func (c *target) storeMarker(t *testing.T, key string) []byte {
+	marker := []byte(rand.Text())
+	ctx, cancel := context.WithTimeout(c.ctx, harness.Timeout)
+	defer cancel()
+	require.NoError(t, newClient(t, c.ClientConfig()).Set(ctx, key, bytes.Repeat(marker, 1000)))
+	require.NoError(t, c.poll(func() error { return c.readFromVictim(key) }))
+	return marker
+}
+
+// readFromVictim reads a key from the victim's local store.
+func (c *target) readFromVictim(key string) error {
+	cfg := c.ClientConfig()
+	cfg.Nodes = []client.Node{{Name: victim, Addresses: []string{c.Address(victim)}}}
+	reader, err := client.New(cfg)
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
+	ctx, cancel := context.WithTimeout(c.ctx, harness.Timeout)
+	defer cancel()
+	_, err = reader.Get(ctx, key, client.Local())
+	return err
+}
+
+// overwriteInHeap changes each occurrence of marker in the anonymous writable memory of a process.
+func overwriteInHeap(t *testing.T, pid int, marker []byte) {
+	regions, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid))
+	require.NoError(t, err)
+	memory, err := os.OpenFile(fmt.Sprintf("/proc/%d/mem", pid), os.O_RDWR, 0)
+	require.NoError(t, err)
+	defer memory.Close()
+	for line := range strings.Lines(string(regions)) {
+		var start, end int64
+		if _, err := fmt.Sscanf(line, "%x-%x rw-p 00000000 00:00", &start, &end); err != nil {
+			continue
+		}
+		content := make([]byte, end-start)
+		_, err := memory.ReadAt(content, start)
+		require.NoError(t, err)
+		for i := bytes.Index(content, marker); i >= 0; i = bytes.Index(content, marker) {
+			_, err := memory.WriteAt([]byte{'!'}, start+int64(i))
+			require.NoError(t, err)
+			content = content[i+1:]
+			start += int64(i + 1)
+		}
+	}
+}

@@ -1,0 +1,118 @@
+//go:build e2e && linux
+
+package monitoring
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+)
+
+// fault is a failure that must make an alert rule fire.
+type fault struct {
+	rule    string
+	name    string
+	cluster string // The faults of one cluster are injected one after the other.
+	// inject causes the fault, and registers its repair with t.Cleanup.
+	inject func(t *testing.T, c *target)
+}
+
+var faults = []fault{
+	{"ArakoonNodeDown", "follower killed", votesCluster, kill(victim)},
+	{"ArakoonNoVoteToSpare", "one of three killed", votesCluster, kill(victim)},
+	{"ArakoonNoMaster", "two of three killed", votesCluster, kill(secondNode, victim)},
+	{"ArakoonVoterWithoutVote", "disk wiped without a majority", votesCluster, wipeWithoutMajority},
+	{"ArakoonMasterChangesOften", "master released repeatedly", adminCluster, releaseMasterRepeatedly},
+	{"ArakoonCertificate", "expires in ten days", adminCluster, shortenCertificates},
+	{"ArakoonCertificate", "peer without TLS", adminCluster, restartPeerWithoutTLS},
+	{"ArakoonMemberChangeStuck", "dead learner promoted", adminCluster, promoteDeadLearner},
+	{"ArakoonFollowerLags", "file system frozen", diskCluster, freezeDisk},
+	{"ArakoonDiskSlow", "file system frozen", diskCluster, freezeDisk},
+	{"ArakoonDiskSlow", "file system frozen intermittently", diskCluster, slowDownDisk},
+	{"ArakoonDiskNearlyFull", "15 percent free", diskCluster, fillDisk(diskSize * 15 / 100)},
+	{"ArakoonDiskFull", "1 MiB free", diskCluster, fillDisk(1 << 20)},
+	{"ArakoonFileLost", "store moved away", filesCluster, moveStore},
+	{"ArakoonFileDescriptors", "200 clients with a limit of 256", filesCluster, exhaustDescriptors},
+	{"ArakoonDataDamaged", "store corrupted", filesCluster, corruptStore},
+	{"ArakoonDataDamaged", "memory corrupted", filesCluster, corruptMemory},
+}
+
+func kill(nodes ...string) func(*testing.T, *target) {
+	return func(t *testing.T, c *target) {
+		t.Cleanup(func() { assert.NoError(t, harness.StartAll(c.Cluster)) })
+		for _, node := range nodes {
+			require.NoError(t, c.Kill(node))
+		}
+	}
+}
+
+// wipeWithoutMajority gives the victim an empty disk while no majority exists to restore its vote.
+func wipeWithoutMajority(t *testing.T, c *target) {
+	kill(secondNode, victim)(t, c)
+	require.NoError(t, os.RemoveAll(c.victimHome()))
+	require.NoError(t, os.Mkdir(c.victimHome(), 0o755))
+	require.NoError(t, c.Start(victim))
+}
+
+func releaseMasterRepeatedly(t *testing.T, c *target) {
+	repeat(t, 500*time.Millisecond, func() {
+		_ = c.arakoon("master", "release") // If it is refused, the next call retries.
+	})
+}
+
+func promoteDeadLearner(t *testing.T, c *target) {
+	const (
+		learner = "arakoon_3"
+		// exitInProgress is the exit status of a command that gave up waiting for a membership change.
+		exitInProgress = 6
+	)
+	status, err := c.Brief(c.ctx, firstNode)
+	require.NoError(t, err)
+	require.NoError(t, c.Set(localcluster.Setting{Key: "cluster_incarnation", Value: status.Cluster}))
+	require.NoError(t, c.Add(learner, ""))
+	require.NoError(t, c.Start(learner))
+	require.NoError(t, c.arakoon("member", "add", "--learner", learner))
+	t.Cleanup(func() {
+		assert.NoError(t, c.arakoon("member", "remove", learner))
+		assert.NoError(t, c.Drop(learner))
+	})
+
+	require.NoError(t, c.Kill(learner))
+	err = c.arakoon("member", "promote", learner, "--timeout", "2s")
+	var exit *exec.ExitError
+	require.ErrorAs(t, err, &exit)
+	require.Equal(t, exitInProgress, exit.ExitCode(), "%v", err)
+}
+
+func shortenCertificates(t *testing.T, c *target) {
+	t.Cleanup(func() { assert.NoError(t, c.arakoon("tls", "renew")) })
+	require.NoError(t, c.arakoon("tls", "renew", "--days", "10"))
+}
+
+func restartPeerWithoutTLS(t *testing.T, c *target) {
+	const global, globalWithoutTLS = "[global]\n", "[global]\nclear_text = true\n"
+	restartWithChange := func(from, to string) {
+		require.NoError(t, c.Edit(func(text string) string { return strings.Replace(text, from, to, 1) }))
+		c.restart(t, secondNode)
+	}
+	t.Cleanup(func() { restartWithChange(globalWithoutTLS, global) })
+	restartWithChange(global, globalWithoutTLS)
+}
+
+func exhaustDescriptors(t *testing.T, c *target) {
+	t.Cleanup(func() { c.restart(t, victim) })
+	for range 200 {
+		_, err := newClient(t, c.ClientConfig()).Ping(c.ctx, victim)
+		require.NoError(t, err)
+	}
+	require.NoError(t, unix.Prlimit(c.PID(victim), unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 256, Max: 256}, nil))
+}

@@ -1,0 +1,29 @@
+//go:build e2e && linux
+
+// Package monitoring tests the alert rules, the dashboard and the status page against real nodes.
+//
+// TestAlertRules runs Prometheus with the files in docs/deploy, in which it shortens only the
+// durations. It needs root, loop devices, and the programs prometheus, promtool, mkfs.ext4,
+// fsfreeze and fallocate. The flag -short does not change it. This command tests one rule:
+//
+//	make e2e SUITE=monitoring RUN=TestAlertRules/ArakoonDiskFull
+//
+// TestStatusPage renders the status page in a headless browser. It needs chromium, unshare, and
+// user namespaces. It writes the screenshots for the documents to its artifact directory, which
+// go test keeps only with the flag -artifacts. To update them, run the test without -short, so that
+// the graphs have a minute of data, and copy the files:
+//
+//	out=$(mktemp -d)
+//	go test -tags e2e -run TestStatusPage -artifacts -outputdir $out ./cmd/arakoon/e2e/monitoring
+//	find $out -name 'status-*.png' -exec cp {} docs/images \;
+//
+// With -artifacts, the directory also has a screenshot of every complete page in every window.
+package monitoring
+
+import (
+	"testing"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
