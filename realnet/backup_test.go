@@ -65,6 +65,7 @@ func TestBackups_ASlowClientHoldsUpNobody(t *testing.T) {
 func TestBackup_LeavesNothingBehind(t *testing.T) {
 	tr := newTrio(t, 3, nil)
 	tr.write(0, 300)
+	tr.converged(300)
 	slave := tr.servers[(tr.master()+1)%3]
 	for i := range 2 * maxBackups {
 		p := nettest.Connect(t, slave.ClientAddrs()[0])

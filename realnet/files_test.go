@@ -40,11 +40,13 @@ func TestStop_LeavesNothingToReplay(t *testing.T) {
 	require.Greater(t, p.ReplayedThrough, p.ReplayedFrom, "a kill leaves the log to replay")
 	tr.converged(300)
 
+	stopped := tr.servers[0]
 	tr.halt(0)
 	tr.start(0)
 	p = tr.servers[0].admin.BriefPage()
 	require.Equal(t, p.ReplayedThrough, p.ReplayedFrom)
-	require.Equal(t, p.Commit, p.Store.Checkpoint)
+	// The restarted node may already have elected itself and committed further instances.
+	require.GreaterOrEqual(t, p.Store.Checkpoint, uint64(stopped.Status().Commit))
 	tr.converged(300)
 }
 

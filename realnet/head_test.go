@@ -35,8 +35,8 @@ func TestHead_OfAnotherClusterIsRefused(t *testing.T) {
 			require.NoError(t, tr.client.Close())
 		}
 		tr = newTrio(t, 1, func(_ int, c *Config) { c.HeadDir = t.TempDir() })
-		tr.write(0, 1)
-		tr.write(1, 2) // behind the entry with the addresses, which names the cluster
+		tr.awaitAddresses() // that entry names the cluster
+		tr.write(0, 2)
 		require.NoError(t, tr.servers[0].WriteHead(nil, func(float64) {}))
 		tr.stop(0)
 		heads = append(heads, tr.configs[0].HeadDir)

@@ -57,6 +57,9 @@ func TestHealth_ANodeThatRefusesClientsIsNotReady(t *testing.T) {
 	})
 	tr.write(0, 1)
 	s := tr.servers[0]
+	// The client polls for the members, so its connections could be busy when the slots are needed.
+	require.NoError(t, tr.client.Close())
+	nettest.Eventually(t, "all slots are free", func() bool { return s.service.Slots().Stats().Open == 0 })
 	var code int
 	nettest.Eventually(t, "it has caught up", func() bool { code, _ = nettest.HTTPGet(t, s.AdminAddr(), "/readyz"); return code == http.StatusOK })
 	for range 2 {

@@ -20,18 +20,26 @@ type locked struct {
 	ca *authority.Authority
 }
 
+// newLocked starts n nodes, and returns when each of them serves every kind of request.
 func newLocked(t *testing.T, n int, edit func(c *Config)) *locked {
 	ca, err := authority.Create(t.TempDir(), time.Now().Add(100*24*time.Hour))
 	require.NoError(t, err)
-	return &locked{ca: ca, trio: newTrio(t, n, func(i int, c *Config) {
+	tr := newTrio(t, n, func(i int, c *Config) {
 		withAdmin(t)(i, c)
 		require.NoError(t, ca.Issue(authority.Subject{Name: c.Name, Node: true}))
-		c.LeasePeriod = testLease / time.Duration(4-min(n, 3)) // one node alone loses no lease
 		c.TLS = TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(c.Name), Key: ca.KeyPath(c.Name)}, Service: true, Admin: true}
 		if edit != nil {
 			edit(c)
 		}
-	})}
+	})
+	// A node with TLS refuses admin requests, watches and local reads while PolicyPending is true,
+	// which may be the case even after it has acknowledged an update. PolicyPending is false before
+	// the node first learns of a master, so that is checked first.
+	tr.everywhere("the node has caught up after its start", func(s *Server) bool {
+		return s.Status().Master != "" && !s.PolicyPending()
+	})
+	tr.awaitAddresses()
+	return &locked{trio: tr, ca: ca}
 }
 
 // tlsOf gives a user a new certificate; "" gets none.

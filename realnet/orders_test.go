@@ -42,6 +42,7 @@ func TestControl_OrdersMustNameTheCluster(t *testing.T) {
 	})
 	m := tr.master()
 	tr.write(0, 10)
+	tr.converged(10)
 	master, other := tr.servers[m], (m+1)%3
 	for _, c := range []struct {
 		s             *Server
@@ -75,9 +76,7 @@ func TestControl_OrdersMustNameTheCluster(t *testing.T) {
 	code, body = post(t, master, "ricky", "/handover?to="+tr.nodes[other].Name)
 	require.Equal(t, http.StatusOK, code, body)
 	nettest.Eventually(t, "the named master", func() bool { return tr.servers[other].Status().Serving })
-	for _, line := range []string{`msg=audit order="locality north waived=true" user=anonymous from=127.0.0.1:`, "outcome=failed", "outcome=done"} {
-		require.Contains(t, tr.logs.String(), line)
-	}
+	tr.logged(`msg=audit order="locality north waived=true" user=anonymous from=127.0.0.1:`, "outcome=failed", "outcome=done")
 }
 
 // DROP_MASTER over the wire: another node leads, and the client follows it.

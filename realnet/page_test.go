@@ -18,7 +18,7 @@ import (
 
 // The nodes ask each other with their own certificates, which are no user's. The end-to-end suite "monitoring" covers more states.
 func TestPage_ShowsTheOtherNodesUnderTLS(t *testing.T) {
-	l := newLocked(t, 2, func(c *Config) { c.LeasePeriod, c.TLS.ValidateService = briefLease, true })
+	l := newLocked(t, 2, mutual)
 	l.withAdminUser()
 	certificate := l.tlsOf("root")
 	nettest.Eventually(t, "a page with both nodes", func() bool {
@@ -79,7 +79,7 @@ func TestKeys_NeedAnIdentityWhereTheClientPortDoes(t *testing.T) {
 }
 
 func TestKeys_ArePagedAndEscaped(t *testing.T) {
-	tr := newTrio(t, 1, func(i int, c *Config) { withAdmin(t)(i, c); c.LeasePeriod = briefLease })
+	tr := newTrio(t, 1, withAdmin(t))
 	const prefix, count = "<i>&\xff #", 120
 	s := client.NewSequence().Set("other", nil)
 	for i := range count {

@@ -31,8 +31,15 @@ func foundedTrio(t *testing.T, n int, edit func(int, *Config)) *trio {
 			edit(i, c)
 		}
 	})
-	tr.everywhere("the addresses in the log", func(s *Server) bool { return s.Status().Members.Instance != 0 })
+	tr.awaitAddresses()
 	return tr
+}
+
+// awaitAddresses waits for the log entry with the nodes' addresses, which the first master proposes
+// on its own.
+func (tr *trio) awaitAddresses() {
+	tr.t.Helper()
+	tr.everywhere("the addresses in the log", func(s *Server) bool { return s.Status().Members.Instance != 0 })
 }
 
 func (tr *trio) everywhere(what string, holds func(*Server) bool) {

@@ -146,9 +146,7 @@ func TestServer_ElectsWritesLosesItsMasterAndCatchesUp(t *testing.T) {
 	}
 	tr.write(5000, 5001)
 	tr.converged(5001)
-	for _, line := range []string{"log opened", "this node is master and serves", "master changed", "connected to a peer"} {
-		require.Contains(t, tr.logs.String(), line)
-	}
+	tr.logged("log opened", "this node is master and serves", "master changed", "connected to a peer")
 }
 
 func TestServer_OneNodeAloneServes(t *testing.T) {
@@ -177,6 +175,10 @@ func TestServer_NoQuorumNoService(t *testing.T) {
 func TestServer_DropMasterHandsMastershipOn(t *testing.T) {
 	tr := newTrio(t, 3, nil)
 	m := tr.master()
+	// A master postpones the request until it has led for a lease period. Let that period pass for
+	// the first master, so that only the second one can account for the time measured below.
+	time.Sleep(testLease)
+	began := time.Now()
 	done := make(chan error, 1)
 	tr.servers[m].DropMaster(func(err error) { done <- err })
 	require.NoError(t, <-done)
@@ -185,10 +187,9 @@ func TestServer_DropMasterHandsMastershipOn(t *testing.T) {
 		next = tr.master()
 		return next != m
 	})
-	began := time.Now()
 	tr.servers[next].DropMaster(func(err error) { done <- err })
 	require.NoError(t, <-done)
-	require.Greater(t, time.Since(began), testLease/2, "who says so without end leaves a master time to serve")
+	require.GreaterOrEqual(t, time.Since(began), testLease, "repeated requests must leave each master time to serve")
 	tr.stop(m)
 	s := &Server{mail: newMailbox(guard.Limits{})}
 	s.mail.stop()

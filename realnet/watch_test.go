@@ -54,11 +54,9 @@ func (f *follower) next() string {
 	}
 }
 
-func shortLease(_ int, c *Config) { c.LeasePeriod = testLease / 3 }
-
 // Limit: prefix of a watch
 func TestWatch_TellsContentThenEffects(t *testing.T) {
-	tr, ctx := newTrio(t, 1, shortLease), patient(t)
+	tr, ctx := newTrio(t, 1, nil), patient(t)
 	c := tr.client
 	require.NoError(t, c.Set(ctx, "p/a", []byte("1")))
 	f := follow(t, c, "p/", client.Place{})
@@ -83,7 +81,7 @@ func TestWatch_TellsContentThenEffects(t *testing.T) {
 }
 
 func TestWatch_GoesOnElsewhereAndEndsWithoutAMaster(t *testing.T) {
-	tr, ctx := newTrio(t, 3, shortLease), patient(t)
+	tr, ctx := newTrio(t, 3, nil), patient(t)
 	f := follow(t, tr.client, "key", client.Place{})
 	require.Equal(t, "reset", f.next())
 	watchers := func(i int) int { return tr.servers[i].service.WatchStats().Watchers }
@@ -119,8 +117,7 @@ func TestWatch_NeedsTheRoleReadForAsLongAsItLasts(t *testing.T) {
 }
 
 func TestWatch_OneThatDoesNotReadIsEndedAndHoldsUpNobody(t *testing.T) {
-	tr := newTrio(t, 1, func(i int, c *Config) {
-		shortLease(i, c)
+	tr := newTrio(t, 1, func(_ int, c *Config) {
 		c.Limits.ClientStallMS = int(time.Second.Milliseconds())
 	})
 	ctx, stats := patient(t), tr.servers[0].service.WatchStats
@@ -139,7 +136,7 @@ func TestWatch_OneThatDoesNotReadIsEndedAndHoldsUpNobody(t *testing.T) {
 }
 
 func TestWatch_TheStatusSaysHowFarTheSlowestIsBehind(t *testing.T) {
-	tr, ctx := newTrio(t, 1, shortLease), patient(t)
+	tr, ctx := newTrio(t, 1, nil), patient(t)
 	require.Equal(t, "reset", follow(t, tr.client, "", client.Place{}).next())
 	nettest.Eventually(t, "a watcher that is behind", func() bool {
 		require.NoError(t, tr.client.Set(ctx, "key", make([]byte, 256<<10)))
@@ -155,8 +152,7 @@ func TestWatch_AReadOnlyNodeServesIt(t *testing.T) {
 
 // Limit: watchers
 func TestWatch_HasSlotsOfItsOwn(t *testing.T) {
-	tr := newTrio(t, 1, func(i int, c *Config) {
-		shortLease(i, c)
+	tr := newTrio(t, 1, func(_ int, c *Config) {
 		c.Limits.Connections, c.Limits.Watchers = 1, 3
 	})
 	s := tr.servers[0]

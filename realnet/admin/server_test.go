@@ -80,23 +80,21 @@ func begin(t *testing.T, s *Server, text string) net.Conn {
 
 // Limit: connections to the admin port
 func TestAdmin_ReadyzAnswersOnAFullPort(t *testing.T) {
-	s := adminOf(t, guard.DefaultHandshake)
+	s := adminOf(t, int(time.Hour.Milliseconds())) // so that no timeout closes a connection
 	var silent []net.Conn
 	for range maxConnections + 5 {
 		silent = append(silent, begin(t, s, "GET /metrics HTTP/1.1\r\nHost: x\r\n"))
 	}
 	code, body := nettest.HTTPGet(t, s.Addr(), "/readyz")
 	require.Equal(t, http.StatusOK, code, body)
-	_, err := silent[0].Read(make([]byte, 1))
-	require.ErrorIs(t, err, io.EOF, "the idlest connection makes way")
+	nettest.RequireClosed(t, silent[0], "the idlest connection makes way")
 }
 
 func TestAdmin_AnUnfinishedRequestTimesOut(t *testing.T) {
 	s := adminOf(t, 50)
 	for _, text := range []string{"", "GET /", "GET / HTTP/1.1\r\nHost: x\r\n",
 		"POST /handover HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\nslow"} {
-		_, err := io.Copy(io.Discard, begin(t, s, text))
-		require.NoError(t, err, "a client that sent only %q keeps its connection", text)
+		nettest.RequireClosed(t, begin(t, s, text), "a client that sent only %q keeps its connection", text)
 	}
 }
 

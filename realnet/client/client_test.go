@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,17 +15,63 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// within is a context that a test which hangs ends with.
-func within(t *testing.T, d time.Duration) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), d)
+// patient returns a context that expires only if the test hangs.
+func patient(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), nettest.Patience)
 	t.Cleanup(cancel)
 	return ctx
 }
+
+// manualDeadline is a context that reports context.DeadlineExceeded once done is closed.
+type manualDeadline struct {
+	context.Context
+	done chan struct{}
+}
+
+func (d manualDeadline) Done() <-chan struct{} { return d.done }
+
+func (d manualDeadline) Err() error {
+	select {
+	case <-d.done:
+		return context.DeadlineExceeded
+	default:
+		return nil
+	}
+}
+
+// expiresWhen returns a context whose deadline passes as soon as cond is true. With a short real
+// timeout, a busy machine could end a call before it has reached the state under test.
+func expiresWhen(t *testing.T, cond func() bool) context.Context {
+	d := manualDeadline{Context: context.Background(), done: make(chan struct{})}
+	limit := patient(t)
+	go func() {
+		defer close(d.done)
+		for !cond() && limit.Err() == nil {
+			time.Sleep(time.Millisecond)
+		}
+	}()
+	return d
+}
+
+// countDials makes a Client count its attempts to connect.
+func countDials(dials *atomic.Int32) func(*Config) {
+	return func(cfg *Config) {
+		cfg.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			dials.Add(1)
+			return new(net.Dialer).DialContext(ctx, network, address)
+		}
+	}
+}
+
+// severalRounds is a number of requests or dials to one node by which the Client has completed at
+// least one search for the master, and so knows why it failed.
+const severalRounds = 4
 
 func TestNewOnlyValidates(t *testing.T) {
 	node := Node{Name: "n0", Addresses: []string{"192.0.2.1:1"}} // leads nowhere
@@ -47,7 +95,7 @@ func TestNewOnlyValidates(t *testing.T) {
 
 func TestEveryCall(t *testing.T) {
 	c := newCluster(t, "n0", "n1").client()
-	ctx := within(t, 10*time.Second)
+	ctx := patient(t)
 
 	require.NoError(t, c.Set(ctx, "a", []byte("1")))
 	require.NoError(t, c.Confirm(ctx, "b", []byte("2")))
@@ -105,7 +153,7 @@ func TestEveryCall(t *testing.T) {
 
 func TestEveryAdministrativeCall(t *testing.T) {
 	c := newCluster(t, "n0", "n1").client()
-	ctx := within(t, 10*time.Second)
+	ctx := patient(t)
 	name, err := c.WhoMaster(ctx)
 	require.NoError(t, err)
 	require.Equal(t, "n0", name)
@@ -138,7 +186,7 @@ func TestEveryAdministrativeCall(t *testing.T) {
 
 func TestErrorsSayWhatHappened(t *testing.T) {
 	c := newCluster(t, "n0").client()
-	ctx := within(t, 10*time.Second)
+	ctx := patient(t)
 	_, err := c.Get(ctx, "nope")
 	require.ErrorIs(t, err, ErrNotFound)
 	var e *Error
@@ -163,7 +211,7 @@ func TestErrorsSayWhatHappened(t *testing.T) {
 func TestFollowsTheMaster(t *testing.T) {
 	cl := newCluster(t, "n0", "n1", "n2")
 	c := cl.client()
-	ctx := within(t, 20*time.Second)
+	ctx := patient(t)
 	for i, name := range []string{"n0", "n2", "n1", "n0"} {
 		cl.set(func() { cl.master = name })
 		require.NoError(t, c.Set(ctx, "k", []byte(name)))
@@ -177,8 +225,15 @@ func TestFollowsTheMaster(t *testing.T) {
 func TestWaitsForAMasterWithinTheDeadline(t *testing.T) {
 	cl := newCluster(t, "n0", "n1")
 	c := cl.client()
-	cl.set(func() { cl.master = "" })
-	err := c.Set(within(t, 300*time.Millisecond), "k", nil)
+	var asked atomic.Int32
+	cl.set(func() {
+		cl.master = ""
+		cl.nodes[0].hook = func(wire.Request) reaction {
+			asked.Add(1)
+			return reaction{}
+		}
+	})
+	err := c.Set(expiresWhen(t, func() bool { return asked.Load() >= severalRounds }), "k", nil)
 	require.ErrorIs(t, err, ErrNoMaster)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.True(t, Retryable(err))
@@ -187,18 +242,20 @@ func TestWaitsForAMasterWithinTheDeadline(t *testing.T) {
 	require.Contains(t, err.Error(), "knows no master")
 
 	done := make(chan error)
-	go func() { done <- c.Set(within(t, 10*time.Second), "k", nil) }()
+	go func() { done <- c.Set(patient(t), "k", nil) }()
 	cl.set(func() { cl.master = "n1" })
 	require.NoError(t, <-done)
 }
 
 func TestGoesOnAfterARestart(t *testing.T) {
 	cl := newCluster(t, "n0")
-	c := cl.client()
-	ctx := within(t, 20*time.Second)
+	var dials atomic.Int32
+	c := cl.client(countDials(&dials), noPolls)
+	ctx := patient(t)
 	require.NoError(t, c.Set(ctx, "k", []byte("v")))
 	cl.nodes[0].stop()
-	_, err := c.Get(within(t, 200*time.Millisecond), "k")
+	dials.Store(0)
+	_, err := c.Get(expiresWhen(t, func() bool { return dials.Load() >= severalRounds }), "k")
 	require.ErrorIs(t, err, ErrNoMaster)
 	require.Contains(t, err.Error(), "refused", "the reason of the endpoint is named")
 	cl.nodes[0].restart()
@@ -240,11 +297,21 @@ func TestUnknownOutcomesAreNeverRepeated(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			cl := newCluster(t, "n0")
-			c := cl.client()
-			_, err := c.TestAndSet(within(t, 5*time.Second), "warm", None, None) // the connection is up
+			c := cl.client(shortStall)
+			_, err := c.TestAndSet(patient(t), "warm", None, None) // the connection is up
 			require.NoError(t, err)
 			cl.set(func() { cl.nodes[0].hook = once(re); cl.sets = 0 })
-			_, err = c.TestAndSet(within(t, 500*time.Millisecond), "k", None, Some([]byte("v")))
+			ctx := patient(t)
+			if re.stall {
+				ctx = expiresWhen(t, func() bool {
+					stalled := cl.executed() > 0 && c.finder.known() == nil
+					if stalled {
+						time.Sleep(300 * time.Millisecond) // time in which a faulty client would repeat the update
+					}
+					return stalled
+				})
+			}
+			_, err = c.TestAndSet(ctx, "k", None, Some([]byte("v")))
 			require.ErrorIs(t, err, ErrOutcomeUnknown)
 			require.False(t, Retryable(err))
 			want := 0
@@ -252,7 +319,7 @@ func TestUnknownOutcomesAreNeverRepeated(t *testing.T) {
 				want = 1
 			}
 			require.Equal(t, want, cl.executed())
-			require.NoError(t, c.Set(within(t, 5*time.Second), "next", nil), "the client goes on")
+			require.NoError(t, c.Set(patient(t), "next", nil), "the client goes on")
 		})
 	}
 }
@@ -270,7 +337,7 @@ func TestRefusedUpdatesAreRepeated(t *testing.T) {
 			cl := newCluster(t, "n0")
 			cl.nodes[0].hook = once(re)
 			c := cl.client()
-			old, err := c.TestAndSet(within(t, 10*time.Second), "k", None, Some([]byte("v")))
+			old, err := c.TestAndSet(patient(t), "k", None, Some([]byte("v")))
 			require.NoError(t, err)
 			require.Equal(t, None, old)
 			require.Equal(t, 1, cl.executed())
@@ -283,7 +350,7 @@ func TestRefusedUpdatesAreRepeated(t *testing.T) {
 func TestPipelinedBehindARefusal(t *testing.T) {
 	cl := newCluster(t, "n0", "n1")
 	c := cl.client(func(cfg *Config) { cfg.Connections = 1 })
-	ctx := within(t, 20*time.Second)
+	ctx := patient(t)
 	require.NoError(t, c.Set(ctx, "warm", nil))
 	cl.set(func() { cl.sets = 0; cl.master = "n1" })
 	const n = 50
@@ -307,8 +374,8 @@ func TestReadsAreRepeatedElsewhere(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			cl := newCluster(t, "n0", "n1")
-			c := cl.client()
-			ctx := within(t, 10*time.Second)
+			c := cl.client(shortStall)
+			ctx := patient(t)
 			require.NoError(t, c.Set(ctx, "k", []byte("v")))
 			var mu sync.Mutex
 			left := 2
@@ -333,7 +400,7 @@ func TestReadsAreRepeatedElsewhere(t *testing.T) {
 
 func TestAtLeastGivesUpWhenNobodyIsFreshEnough(t *testing.T) {
 	c := newCluster(t, "n0", "n1").client()
-	_, err := c.Get(within(t, 10*time.Second), "k", AtLeast(1000))
+	_, err := c.Get(patient(t), "k", AtLeast(1000))
 	require.ErrorIs(t, err, ErrStale)
 }
 
@@ -341,8 +408,8 @@ func TestAtLeastGivesUpWhenNobodyIsFreshEnough(t *testing.T) {
 // counts when it comes.
 func TestUpdateAtASilentMasterStillGetsItsAnswer(t *testing.T) {
 	cl := newCluster(t, "n0", "n1")
-	c := cl.client()
-	ctx := within(t, 20*time.Second)
+	c := cl.client(shortStall)
+	ctx := patient(t)
 	require.NoError(t, c.Set(ctx, "warm", nil))
 	release := make(chan struct{})
 	cl.set(func() {
@@ -360,7 +427,7 @@ func TestUpdateAtASilentMasterStillGetsItsAnswer(t *testing.T) {
 		n.updates.mu.Lock()
 		defer n.updates.mu.Unlock()
 		return len(n.updates.conns) > 0 && !n.updates.conns[0].usable()
-	}, 10*time.Second, 10*time.Millisecond)
+	}, nettest.Patience, 10*time.Millisecond)
 	require.NoError(t, c.Set(ctx, "other", nil), "goes over a new connection")
 	close(release)
 	require.NoError(t, <-slow)
@@ -369,7 +436,7 @@ func TestUpdateAtASilentMasterStillGetsItsAnswer(t *testing.T) {
 func TestManyGoroutinesShareFewConnections(t *testing.T) {
 	cl := newCluster(t, "n0")
 	c := cl.client()
-	ctx := within(t, 20*time.Second)
+	ctx := patient(t)
 	const goroutines, each = 64, 20
 	var wg sync.WaitGroup
 	errs := make([]error, goroutines)
@@ -401,7 +468,7 @@ func TestManyGoroutinesShareFewConnections(t *testing.T) {
 func TestCallsEndWithTheirContext(t *testing.T) {
 	cl := newCluster(t, "n0")
 	c := cl.client()
-	require.NoError(t, c.Set(within(t, 5*time.Second), "warm", nil))
+	require.NoError(t, c.Set(patient(t), "warm", nil))
 	cl.set(func() { cl.nodes[0].hook = func(wire.Request) reaction { return reaction{stall: true} } })
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
@@ -447,8 +514,9 @@ func TestCloseEndsCalls(t *testing.T) {
 
 func TestWrongClusterIsNamedInTheError(t *testing.T) {
 	cl := newCluster(t, "n0")
-	c := cl.client(func(cfg *Config) { cfg.Cluster = "other" })
-	err := c.Set(within(t, 300*time.Millisecond), "k", nil)
+	var dials atomic.Int32
+	c := cl.client(countDials(&dials), func(cfg *Config) { cfg.Cluster = "other" })
+	err := c.Set(expiresWhen(t, func() bool { return dials.Load() >= severalRounds }), "k", nil)
 	require.ErrorIs(t, err, ErrNoMaster)
 	require.Contains(t, err.Error(), "closed the connection")
 }
@@ -456,7 +524,7 @@ func TestWrongClusterIsNamedInTheError(t *testing.T) {
 func TestScan(t *testing.T) {
 	cl := newCluster(t, "n0")
 	c := cl.client()
-	ctx := within(t, 20*time.Second)
+	ctx := patient(t)
 	var want []string
 	for i := range 500 {
 		k := fmt.Sprintf("k/%03d", i)

@@ -33,12 +33,6 @@ func firstOnly(cfg *Config) { cfg.Nodes = cfg.Nodes[:1] }
 func noPolls(cfg *Config)   { cfg.MembersPeriod = time.Hour }
 func fastPolls(cfg *Config) { cfg.MembersPeriod = time.Millisecond }
 
-func patient(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	t.Cleanup(cancel)
-	return ctx
-}
-
 func (c *Client) awaitMembers(t *testing.T, at uint64) {
 	require.Eventually(t, func() bool {
 		c.directory.mu.Lock()

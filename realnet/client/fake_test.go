@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -25,6 +27,7 @@ type cluster struct {
 	mu    sync.Mutex
 	data  map[string][]byte
 	nodes []*fake
+	piped bool // made by newPipedCluster
 	// master is who the nodes say is the master; "" nobody.
 	master string
 	sets   int // updates executed
@@ -58,9 +61,7 @@ func newCluster(t *testing.T, names ...string) *cluster {
 	c := &cluster{t: t, data: map[string][]byte{}, master: names[0]}
 	for _, n := range names {
 		f := &fake{cluster: c, name: n}
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		f.listen(ln)
+		f.listen(nettest.Listen(t, "127.0.0.1:0"))
 		c.nodes = append(c.nodes, f)
 	}
 	t.Cleanup(func() {
@@ -69,6 +70,32 @@ func newCluster(t *testing.T, names ...string) *cluster {
 		}
 	})
 	return c
+}
+
+// newPipedCluster returns a cluster whose clients connect through net.Pipe. Unlike newCluster it
+// works inside synctest.Test, where timeouts do not depend on the speed of the machine.
+func newPipedCluster(t *testing.T, names ...string) *cluster {
+	c := &cluster{t: t, data: map[string][]byte{}, master: names[0], piped: true}
+	for _, n := range names {
+		f := &fake{cluster: c, name: n, gone: make(chan struct{})}
+		c.nodes = append(c.nodes, f)
+		t.Cleanup(f.stop)
+	}
+	return c
+}
+
+func (c *cluster) dialPipe(_ context.Context, _, address string) (net.Conn, error) {
+	f := c.nodes[slices.IndexFunc(c.nodes, func(f *fake) bool { return f.address() == address })]
+	near, far := net.Pipe()
+	f.wg.Go(func() { f.serve(far) })
+	return near, nil
+}
+
+func (f *fake) address() string {
+	if f.piped {
+		return f.name + ":1"
+	}
+	return f.ln.Addr().String()
 }
 
 func (f *fake) listen(ln net.Listener) {
@@ -94,20 +121,25 @@ func (f *fake) stop() {
 	default:
 	}
 	close(f.gone)
-	_ = f.ln.Close()
+	if !f.piped {
+		_ = f.ln.Close()
+	}
 	f.wg.Wait()
 }
 
 func (f *fake) restart() {
-	ln, err := net.Listen("tcp", f.ln.Addr().String())
-	require.NoError(f.t, err)
-	f.listen(ln)
+	f.listen(nettest.Listen(f.t, f.address()))
 }
 
 func (c *cluster) set(change func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	change()
+}
+
+// setHook replaces the hook of a node that may already be serving requests.
+func (f *fake) setHook(hook func(wire.Request) reaction) {
+	f.set(func() { f.hook = hook })
 }
 
 // executed is the number of updates executed so far.
@@ -382,11 +414,18 @@ func (c *cluster) query(q command.Query) command.Answer {
 	return command.Answer{}
 }
 
-// client makes a Client of the cluster, with short time-outs.
+// shortStall is for tests in which a node stays silent. They must also pass if a slow response of a
+// healthy node is taken for a stall.
+func shortStall(cfg *Config) { cfg.StallTimeout = 200 * time.Millisecond }
+
+// client returns a Client of the cluster. By default its timeouts do not expire during a test.
 func (c *cluster) client(change ...func(*Config)) *Client {
-	cfg := Config{Cluster: "ricky", DialTimeout: 500 * time.Millisecond, StallTimeout: 200 * time.Millisecond}
+	cfg := Config{Cluster: "ricky", DialTimeout: time.Hour, StallTimeout: time.Hour}
+	if c.piped {
+		cfg.Dial = c.dialPipe
+	}
 	for _, f := range c.nodes {
-		cfg.Nodes = append(cfg.Nodes, Node{Name: f.name, Addresses: []string{f.ln.Addr().String()}})
+		cfg.Nodes = append(cfg.Nodes, Node{Name: f.name, Addresses: []string{f.address()}})
 	}
 	for _, ch := range change {
 		ch(&cfg)

@@ -19,49 +19,53 @@ import (
 // A read that takes the node longer than the stall time-out is answered in the end, and
 // the node doesn't have to do it again and again: each time would go on beside the others.
 func TestSlowReadIsAnswered(t *testing.T) {
-	nodes := newCluster(t, "n0", "n1")
-	c := nodes.client() // stalls after 200 ms
-	ctx := within(t, 8*time.Second)
-	require.NoError(t, c.Set(ctx, "a", []byte("1")))
-	asked := 0
-	nodes.nodes[0].hook = func(r wire.Request) reaction {
-		if _, count := r.Query.(command.KeyCount); count {
-			nodes.set(func() { asked++ })
-			time.Sleep(700 * time.Millisecond)
-		}
-		return reaction{}
-	}
-	n, err := c.KeyCount(ctx)
-	require.NoError(t, err)
-	require.Equal(t, int64(1), n)
-	nodes.set(func() { require.LessOrEqual(t, asked, 4) })
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newPipedCluster(t, "n0", "n1")
+		c := nodes.client(shortStall)
+		ctx := patient(t)
+		require.NoError(t, c.Set(ctx, "a", []byte("1")))
+		asked := 0
+		nodes.nodes[0].setHook(func(r wire.Request) reaction {
+			if _, count := r.Query.(command.KeyCount); count {
+				nodes.set(func() { asked++ })
+				time.Sleep(700 * time.Millisecond)
+			}
+			return reaction{}
+		})
+		n, err := c.KeyCount(ctx)
+		require.NoError(t, err)
+		require.Equal(t, int64(1), n)
+		nodes.set(func() { require.LessOrEqual(t, asked, 4) })
+	})
 }
 
 // Looking for the master doesn't break a read that the master is busy with.
 func TestWhoMasterBreaksNoRead(t *testing.T) {
-	nodes := newCluster(t, "n0", "n1")
-	c := nodes.client(func(cfg *Config) { cfg.DialTimeout, cfg.StallTimeout = 200*time.Millisecond, 5*time.Second })
-	ctx := within(t, 8*time.Second)
-	require.NoError(t, c.Set(ctx, "a", []byte("1")))
-	asked := make(chan struct{}, 100)
-	nodes.nodes[0].hook = func(r wire.Request) reaction {
-		if _, count := r.Query.(command.KeyCount); count {
-			asked <- struct{}{}
-			time.Sleep(time.Second)
-		}
-		return reaction{}
-	}
-	counted := make(chan error, 1)
-	go func() {
-		_, err := c.KeyCount(ctx)
-		counted <- err
-	}()
-	<-asked
-	name, err := c.WhoMaster(ctx)
-	require.NoError(t, err)
-	require.Equal(t, "n0", name)
-	require.NoError(t, <-counted)
-	require.Empty(t, asked, "the read was sent once")
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newPipedCluster(t, "n0", "n1")
+		c := nodes.client(func(cfg *Config) { cfg.DialTimeout, cfg.StallTimeout = 200*time.Millisecond, 5*time.Second })
+		ctx := patient(t)
+		require.NoError(t, c.Set(ctx, "a", []byte("1")))
+		asked := make(chan struct{}, 100)
+		nodes.nodes[0].setHook(func(r wire.Request) reaction {
+			if _, count := r.Query.(command.KeyCount); count {
+				asked <- struct{}{}
+				time.Sleep(time.Second)
+			}
+			return reaction{}
+		})
+		counted := make(chan error, 1)
+		go func() {
+			_, err := c.KeyCount(ctx)
+			counted <- err
+		}()
+		<-asked
+		name, err := c.WhoMaster(ctx)
+		require.NoError(t, err)
+		require.Equal(t, "n0", name)
+		require.NoError(t, <-counted)
+		require.Empty(t, asked, "the read was sent once")
+	})
 }
 
 // A call whose context ends as its answer arrives is counted out once.
@@ -110,16 +114,16 @@ func TestSlowNodeTakesLargeUpdates(t *testing.T) {
 func TestScanShrinksAPageThatIsRefused(t *testing.T) {
 	nodes := newCluster(t, "n0")
 	c := nodes.client()
-	ctx := within(t, 8*time.Second)
+	ctx := patient(t)
 	for _, key := range []string{"a", "b", "c", "d", "e"} {
 		require.NoError(t, c.Set(ctx, key, []byte("large")))
 	}
-	nodes.nodes[0].hook = func(r wire.Request) reaction {
+	nodes.nodes[0].setHook(func(r wire.Request) reaction {
 		if q, ok := r.Query.(command.RangeEntries); ok && q.Max > 2 {
 			return reaction{say: wire.AppendError(nil, command.CodeBadInput, "ask for less at a time")}
 		}
 		return reaction{}
-	}
+	})
 	n := 0
 	for _, err := range c.Scan(ctx, All()) {
 		require.NoError(t, err)
@@ -179,45 +183,49 @@ func TestScanWaitsForEachPage(t *testing.T) {
 // A node that is frozen, or whose machine is unplugged, says nothing at all, and no deadline
 // ends the call: the update's outcome is unknown, and the next one goes to the new master.
 func TestUpdateWithoutDeadlineEnds(t *testing.T) {
-	nodes := newCluster(t, "n0", "n1")
-	c := nodes.client(func(cfg *Config) { cfg.StallTimeout, cfg.AnswerTimeout = 50*time.Millisecond, 500*time.Millisecond })
-	require.NoError(t, c.Set(context.Background(), "a", []byte("1")))
-	frozen := make(chan struct{})
-	nodes.nodes[0].hook = func(r wire.Request) reaction {
-		if r.Update != nil {
-			close(frozen) // once: only one update is lost with the node
-		}
-		return reaction{stall: true}
-	}
-	lost := make(chan error, 1)
-	go func() { lost <- c.Set(context.Background(), "a", []byte("2")) }()
-	<-frozen
-	nodes.set(func() { nodes.master = "n1" })
-	err := <-lost
-	require.ErrorIs(t, err, ErrOutcomeUnknown)
-	require.NotErrorIs(t, err, context.DeadlineExceeded, "the caller gave none")
-	require.ErrorContains(t, err, "the node doesn't answer for")
-	require.NoError(t, c.Set(context.Background(), "a", []byte("3")))
-	value, err := c.Get(context.Background(), "a")
-	require.NoError(t, err)
-	require.Equal(t, "3", string(value))
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newPipedCluster(t, "n0", "n1")
+		c := nodes.client(func(cfg *Config) { cfg.StallTimeout, cfg.AnswerTimeout = 50*time.Millisecond, 500*time.Millisecond })
+		require.NoError(t, c.Set(context.Background(), "a", []byte("1")))
+		frozen := make(chan struct{})
+		nodes.nodes[0].setHook(func(r wire.Request) reaction {
+			if r.Update != nil {
+				close(frozen) // once: only one update is lost with the node
+			}
+			return reaction{stall: true}
+		})
+		lost := make(chan error, 1)
+		go func() { lost <- c.Set(context.Background(), "a", []byte("2")) }()
+		<-frozen
+		nodes.set(func() { nodes.master = "n1" })
+		err := <-lost
+		require.ErrorIs(t, err, ErrOutcomeUnknown)
+		require.NotErrorIs(t, err, context.DeadlineExceeded, "the caller gave none")
+		require.ErrorContains(t, err, "the node doesn't answer for")
+		require.NoError(t, c.Set(context.Background(), "a", []byte("3")))
+		value, err := c.Get(context.Background(), "a")
+		require.NoError(t, err)
+		require.Equal(t, "3", string(value))
+	})
 }
 
 // Other updates look for the new master as soon as the old one is silent.
 func TestSilentMasterIsForgotten(t *testing.T) {
-	nodes := newCluster(t, "n0", "n1")
-	c := nodes.client(func(cfg *Config) { cfg.StallTimeout, cfg.AnswerTimeout = 50*time.Millisecond, time.Hour })
-	ctx := within(t, 8*time.Second)
-	require.NoError(t, c.Set(ctx, "a", []byte("1")))
-	nodes.nodes[0].hook = func(wire.Request) reaction { return reaction{stall: true} }
-	waits, cancel := context.WithCancel(ctx)
-	lost := make(chan error, 1)
-	go func() { lost <- c.Set(waits, "a", []byte("2")) }()
-	nodes.set(func() { nodes.master = "n1" })
-	for c.finder.known() != nil && c.finder.known().name == "n0" {
-		time.Sleep(time.Millisecond)
-	}
-	require.NoError(t, c.Set(ctx, "b", []byte("3")))
-	cancel()
-	require.ErrorIs(t, <-lost, ErrOutcomeUnknown)
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newPipedCluster(t, "n0", "n1")
+		c := nodes.client(func(cfg *Config) { cfg.StallTimeout, cfg.AnswerTimeout = 50*time.Millisecond, time.Hour })
+		ctx := patient(t)
+		require.NoError(t, c.Set(ctx, "a", []byte("1")))
+		nodes.nodes[0].setHook(func(wire.Request) reaction { return reaction{stall: true} })
+		waits, cancel := context.WithCancel(ctx)
+		lost := make(chan error, 1)
+		go func() { lost <- c.Set(waits, "a", []byte("2")) }()
+		nodes.set(func() { nodes.master = "n1" })
+		for c.finder.known() != nil && c.finder.known().name == "n0" {
+			time.Sleep(time.Millisecond)
+		}
+		require.NoError(t, c.Set(ctx, "b", []byte("3")))
+		cancel()
+		require.ErrorIs(t, <-lost, ErrOutcomeUnknown)
+	})
 }

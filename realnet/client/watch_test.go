@@ -62,10 +62,12 @@ func TestWatch_LeavesASilentNodeAndDistrustsOneInDoubt(t *testing.T) {
 }
 
 func TestWatch_SaysThatServersAreTooOld(t *testing.T) {
-	c, _ := scriptedWatches(t, wire.AppendError(nil, command.CodeNotFound, "68: command not found"))
-	var last error
-	for _, last = range c.Watch(t.Context(), "", Place{}) {
-	}
-	require.ErrorIs(t, last, ErrRefused)
-	require.ErrorContains(t, last, "a version without watches")
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := scriptedWatches(t, wire.AppendError(nil, command.CodeNotFound, "68: command not found"))
+		var last error
+		for _, last = range c.Watch(t.Context(), "", Place{}) {
+		}
+		require.ErrorIs(t, last, ErrRefused)
+		require.ErrorContains(t, last, "a version without watches")
+	})
 }

@@ -29,6 +29,9 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// leasePeriod must be longer than a sync on a busy machine, or the master would step down.
+const leasePeriod = 3 * time.Second
+
 // cluster is nodes in this process that speak TLS, with revisions enabled.
 type cluster struct {
 	t       *testing.T
@@ -40,6 +43,7 @@ type cluster struct {
 	root    *client.Client // of Arakoon's protocol
 }
 
+// newCluster starts n nodes, and returns when each of them serves every kind of request.
 func newCluster(t *testing.T, n int, limits guard.Limits) *cluster {
 	ca, err := authority.Create(t.TempDir(), time.Now().Add(time.Hour))
 	require.NoError(t, err)
@@ -49,7 +53,7 @@ func newCluster(t *testing.T, n int, limits guard.Limits) *cluster {
 	for i := range n {
 		name := fmt.Sprint("n", i)
 		require.NoError(t, ca.Issue(authority.Subject{Name: name, Node: true}))
-		cfg := realnet.Config{ClusterID: "ricky", Name: name, Home: t.TempDir(), LeasePeriod: time.Duration(n) * time.Second, StoreCache: 8 << 20, Limits: limits,
+		cfg := realnet.Config{ClusterID: "ricky", Name: name, Home: t.TempDir(), LeasePeriod: leasePeriod, StoreCache: 8 << 20, Limits: limits,
 			PeerListener: nettest.Listen(t, "127.0.0.1:0"), ClientListener: nettest.Listen(t, "127.0.0.1:0"), EtcdListener: nettest.Listen(t, "127.0.0.1:0"),
 			AdminListener: nettest.Listen(t, "127.0.0.1:0"),
 			TLS:           realnet.TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(name), Key: ca.KeyPath(name)}, Service: true},
@@ -74,8 +78,18 @@ func newCluster(t *testing.T, n int, limits guard.Limits) *cluster {
 	for i := range n {
 		kv := pb.NewKVClient(c.dial(i, "root"))
 		nettest.Eventually(t, "the node reads", func() bool { _, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte("k")}); return err == nil })
+		c.awaitPolicy(c.servers[i])
 	}
 	return c
+}
+
+// awaitPolicy waits until a node serves watches and serializable reads. A successful linearizable
+// read does not prove that, because PolicyPending changes only when the node publishes its status.
+// PolicyPending is also false before the node first learns of a master, so that is checked first.
+func (c *cluster) awaitPolicy(s *realnet.Server) {
+	nettest.Eventually(c.t, "the node has caught up after its start", func() bool {
+		return s.Status().Master != "" && !s.PolicyPending()
+	})
 }
 
 func (c *cluster) startPort(cfg backend.Config, node backend.Node, listeners []net.Listener) backend.Port {

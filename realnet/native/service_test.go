@@ -401,7 +401,10 @@ func TestService_BytesPerConnectionAreBounded(t *testing.T) {
 func TestService_SlowReadersAreDisconnected(t *testing.T) {
 	d := newFakeBackend(t)
 	var v *Service
-	addr := d.serve(func(s *Service) { v = s; s.cfg.Limits.ClientStallMS = 50 })
+	addr := d.serve(func(s *Service) {
+		v = s
+		s.cfg.Limits.ClientStallMS = 1000 // also bounds the write of the response to the SET
+	})
 	p := nettest.Connect(t, addr)
 	p.Send(nettest.Set("k", string(make([]byte, 4<<20))))
 	p.Receive(wire.OpSet)

@@ -17,19 +17,24 @@ import (
 // Limit: time for a connection to say who it is
 func TestService_EndsConnectionsThatSayNothing(t *testing.T) {
 	d := newFakeBackend(t)
-	addr := d.serve(func(v *Service) { v.cfg.Limits.HandshakeMS = 50 })
+	// The limit must be long enough for the idle client's prologue to be read on a busy machine.
+	addr := d.serve(func(v *Service) { v.cfg.Limits.HandshakeMS = 2000 })
+	idle := nettest.Connect(t, addr) // sends the prologue, and then nothing for longer than the limit
+	silent := map[string]net.Conn{}
 	for what, begin := range map[string]string{"nothing": "", "half a hello": "\x00\x00\xff\xb1\x01"} { // any order
-		silent, err := net.Dial("tcp", addr.String())
+		conn, err := net.Dial("tcp", addr.String())
 		require.NoError(t, err)
-		defer silent.Close()
-		require.NoError(t, silent.SetDeadline(time.Now().Add(nettest.Patience)))
-		_, err = silent.Write([]byte(begin))
+		defer conn.Close()
+		require.NoError(t, conn.SetDeadline(time.Now().Add(nettest.Patience)))
+		_, err = conn.Write([]byte(begin))
 		require.NoError(t, err)
-		_, err = silent.Read(make([]byte, 1))
+		silent[what] = conn
+	}
+	for what, conn := range silent {
+		_, err := conn.Read(make([]byte, 1))
 		require.ErrorIs(t, err, io.EOF, "a connection that said %s goes on", what)
 	}
-	idle := nettest.Connect(t, addr) // says its hello, and nothing more for longer than that
-	time.Sleep(100 * time.Millisecond)
+	time.Sleep(100 * time.Millisecond) // the idle client is now well past the limit
 	idle.Send(nettest.Get("nope"))
 	require.Equal(t, command.CodeNotFound, idle.Receive(wire.OpGet).Err.Code, "a client that has said who it is may be idle")
 }
@@ -39,13 +44,21 @@ const tooMany = "fe00000010000000746f6f206d616e7920636c69656e7473"
 // Limit: clients' connections
 func TestService_IdleConnectionsMakeWay(t *testing.T) {
 	d := newFakeBackend(t)
-	addr := d.serve(func(v *Service) { v.cfg.Limits.Connections = 2 })
+	var v *Service
+	addr := d.serve(func(s *Service) {
+		v = s
+		s.cfg.Limits.Connections = 2
+	})
 	var all []*nettest.RawClient
 	for range 5 {
 		p := nettest.Connect(t, addr)
 		p.Send(nettest.Get("nope"))
 		require.Equal(t, command.CodeNotFound, p.Receive(wire.OpGet).Err.Code, "a newcomer is served")
 		all = append(all, p)
+		// The server marks a connection idle after it has sent the response.
+		nettest.Eventually(t, "all connections are idle", func() bool {
+			return !slices.ContainsFunc(v.openSessions(&counters{}), func(s *session) bool { return s.slot.Busy() })
+		})
 	}
 	for _, p := range all[:3] {
 		require.Equal(t, tooMany, p.ReadToEnd(), "who loses the place is told why")

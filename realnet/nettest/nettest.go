@@ -1,11 +1,13 @@
 package nettest
 
 import (
+	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -41,12 +43,25 @@ func (l *LogBuffer) String() string {
 	return l.b.String()
 }
 
-// Listen opens a TCP port.
+// Listen opens a TCP listener. For the address 127.0.0.1:0 it gets the port from ReservePort, so
+// the test can close the listener and later listen on the same port again.
 func Listen(t *testing.T, addr string) net.Listener {
 	t.Helper()
+	if addr == "127.0.0.1:0" {
+		addr = fmt.Sprint("127.0.0.1:", ReservePort(t))
+	}
 	l, err := net.Listen("tcp", addr)
 	require.NoError(t, err)
 	return l
+}
+
+// RequireClosed reads conn to its end, and fails the test unless the other side closed it. A reset
+// counts as a close, because the kernel sends one if the other side had not yet read all its input.
+func RequireClosed(t *testing.T, conn net.Conn, msgAndArgs ...any) {
+	t.Helper()
+	if _, err := io.Copy(io.Discard, conn); err != nil {
+		require.ErrorIs(t, err, syscall.ECONNRESET, msgAndArgs...)
+	}
 }
 
 // PortOf returns the port of a TCP listener.

@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -34,9 +33,7 @@ const managedFile = "cfg/arakoon.ini"
 
 func newManaged(t *testing.T, global string, sections ...string) *managed {
 	t.Chdir(t.TempDir())
-	ports, err := localcluster.FreePorts(2 * (len(sections) + 1))
-	require.NoError(t, err)
-	m := &managed{t: t, global: global, ports: ports, running: map[int]*exec.Cmd{}}
+	m := &managed{t: t, global: global, running: map[int]*exec.Cmd{}}
 	require.NoError(t, os.Mkdir("cfg", 0o700))
 	for _, s := range sections {
 		m.addNode(s)
@@ -55,6 +52,7 @@ func (m *managed) addNode(section string) {
 		require.NoError(m.t, os.MkdirAll(fmt.Sprintf("n%d/%s", len(m.sections), dir), 0o700))
 	}
 	m.sections = append(m.sections, section)
+	m.ports = append(m.ports, nettest.ReservePort(m.t), nettest.ReservePort(m.t))
 	var names []string
 	text := ""
 	for k, more := range m.sections {

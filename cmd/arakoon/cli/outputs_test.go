@@ -34,7 +34,7 @@ func TestANodeOutlivesItsOutputs(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
-			_, err := oneNode(dir)
+			_, err := oneNode(t, dir)
 			require.NoError(t, err)
 			config := filepath.Join(dir, "one.ini")
 			text, err := os.ReadFile(config)
@@ -66,7 +66,7 @@ func TestANodeOutlivesItsOutputs(t *testing.T) {
 // tells why.
 func TestACrashIsLogged(t *testing.T) {
 	dir := t.TempDir()
-	_, err := oneNode(dir)
+	_, err := oneNode(t, dir)
 	require.NoError(t, err)
 	config, out := filepath.Join(dir, "one.ini"), fullPipe(t)
 	node := exec.Command("arakoon", "server", "--config", config, "--node", "n0")

@@ -9,11 +9,10 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // TestMain lets scripts run this binary as arakoon.
@@ -27,10 +26,8 @@ func TestMain(m *testing.M) {
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: filepath.Join("testdata", "script"),
-		// A command that should have been refused would run for ever.
-		Deadline: time.Now().Add(2 * time.Minute),
 		Setup: func(env *testscript.Env) error {
-			ports, err := oneNode(env.WorkDir)
+			ports, err := oneNode(t, env.WorkDir)
 			if err != nil {
 				return err
 			}
@@ -39,7 +36,8 @@ func TestScripts(t *testing.T) {
 			env.Setenv("ARAKOON_CONFIG", filepath.Join(env.WorkDir, "one.ini"))
 			env.Setenv("OCAML", ocamlFiles(t))
 			env.Setenv("PORT", strconv.Itoa(ports[0]))
-			env.Setenv("FREEPORT", strconv.Itoa(ports[3])) // nobody listens here
+			env.Setenv("FREEPORT", strconv.Itoa(nettest.ReservePort(t))) // nothing listens on these two
+			env.Setenv("FREEPORT2", strconv.Itoa(nettest.ReservePort(t)))
 			return nil
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){"exits": exits, "signal": signalAll, "flip": flip, "garble": garble},
@@ -48,7 +46,7 @@ func TestScripts(t *testing.T) {
 
 // ocamlFiles is the directory with files of a node of the OCaml Arakoon.
 func ocamlFiles(t *testing.T) string {
-	dir, err := filepath.Abs("../ocaml/testdata")
+	dir, err := filepath.Abs("../internal/ocaml/testdata")
 	if err != nil {
 		t.Error(err)
 	}
@@ -56,17 +54,14 @@ func ocamlFiles(t *testing.T) string {
 }
 
 // oneNode writes one.ini in dir, a cluster of one node whose home is there too, and
-// returns its ports for clients, peers and operators, and a free one.
-func oneNode(dir string) ([]int, error) {
-	ports, err := localcluster.FreePorts(4)
-	if err != nil {
-		return nil, err
-	}
+// returns its ports for clients, peers and operators.
+func oneNode(t *testing.T, dir string) ([]int, error) {
+	ports := []int{nettest.ReservePort(t), nettest.ReservePort(t), nettest.ReservePort(t)}
 	home := filepath.Join(dir, "home")
 	if err := os.Mkdir(home, 0o755); err != nil {
 		return nil, err
 	}
-	text := fmt.Sprintf("[global]\ncluster = n0\ncluster_id = one\nlease_period_ms = 500\nquorum_rule = locality\n"+
+	text := fmt.Sprintf("[global]\ncluster = n0\ncluster_id = one\nlease_period_ms = 3000\nquorum_rule = locality\n"+
 		"[n0]\ndatacentre = west\nip = 127.0.0.1\nclient_port = %d\nmessaging_port = %d\nadmin_port = %d\nhome = %s\nlog_level = debug\n",
 		ports[0], ports[1], ports[2], home)
 	return ports, os.WriteFile(filepath.Join(dir, "one.ini"), []byte(text), 0o644)

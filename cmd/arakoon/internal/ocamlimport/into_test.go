@@ -8,19 +8,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	old "github.com/openvstorage/arakoon-go/cmd/arakoon/internal/ocaml/ocamltest"
 	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
 // oneNode is a cluster of one that doesn't run.
 func oneNode(t *testing.T) *Nodes {
-	ports, err := localcluster.FreePorts(1)
-	require.NoError(t, err)
 	home := t.TempDir()
-	return &Nodes{Timeout: time.Minute, Configs: []realnet.Config{{ClusterID: "c", Name: "n", LeasePeriod: 500 * time.Millisecond,
-		Nodes: peer.Nodes{{Name: "n", IPs: []string{"127.0.0.1"}, MessagingPort: ports[0]}},
+	return &Nodes{Timeout: time.Minute, Configs: []realnet.Config{{ClusterID: "c", Name: "n", LeasePeriod: 3 * time.Second,
+		Nodes: peer.Nodes{{Name: "n", IPs: []string{"127.0.0.1"}, MessagingPort: nettest.ReservePort(t)}},
 		Home:  home, TLogDir: home, TLXDir: home, StoreDir: home, TLogMaxSize: 1 << 20}}}
 }
 

@@ -35,7 +35,7 @@ func TestExamine_HoldsWhatWasAcknowledged(t *testing.T) {
 	var servers []*realnet.Server
 	for i := range nodes {
 		s, err := realnet.Start(realnet.Config{ClusterID: "ricky", Nodes: nodes, Name: nodes[i].Name, Home: filepath.Join(dir, nodes[i].Name),
-			LeasePeriod: time.Second, Rule: core.RuleLocality, PeerListener: peers[i], ClientListener: clients[i],
+			LeasePeriod: 3 * time.Second, Rule: core.RuleLocality, PeerListener: peers[i], ClientListener: clients[i],
 			TLogMaxEntries: 16, CheckpointEntries: 50})
 		require.NoError(t, err)
 		servers = append(servers, s)
@@ -93,7 +93,7 @@ func load(t *testing.T, c *client.Client, stop func()) []string {
 			for i := 0; ctx.Err() == nil; i++ {
 				key := fmt.Sprintf("w%02d-%06d", w, i)
 				if c.Set(ctx, key, []byte("value")) != nil {
-					return // the nodes are gone, or the time is
+					continue // not acknowledged: the master has changed, or the nodes have stopped
 				}
 				mu.Lock()
 				if acked = append(acked, key); len(acked) == enough {
