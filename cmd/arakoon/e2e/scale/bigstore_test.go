@@ -94,6 +94,8 @@ func (s *bigStore) testCleanRestart(t *testing.T, cache cacheState) {
 }
 
 func (s *bigStore) testCrashRestart(t *testing.T, cache cacheState) {
+	// The checkpoint keeps the updates of earlier subtests out of the replay.
+	s.checkpoint(t, newClient(t, s.cluster), 0)
 	// The full number is just below the default of checkpoint_entries.
 	updates := harness.Size[int64](950_000, 5000)
 	workload := closedLoad(t, s.cluster, 64, s.keys.Updates())

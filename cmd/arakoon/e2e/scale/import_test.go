@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"syscall"
 	"testing"
@@ -105,6 +106,9 @@ func writeDump(t *testing.T, entries int) string {
 func runMeasured(t *testing.T, args ...string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), harness.Binary(t), args...)
+	// On Linux, a child inherits the peak memory of its parent, so that peak is reset first.
+	debug.FreeOSMemory()
+	_ = os.WriteFile("/proc/self/clear_refs", []byte("5"), 0)
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%v: %s", cmd, out)
