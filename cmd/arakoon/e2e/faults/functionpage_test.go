@@ -56,5 +56,6 @@ func buildWithoutTransfer(t *testing.T, module string) string {
 	source := readFile(t, path)
 	require.Contains(t, source, registration, "the main function in %s has changed", functionsPage)
 	writeFile(t, path, strings.Replace(source, registration, "", 1))
+	defer writeFile(t, path, source)
 	return harness.Build(t, harness.Program{Dir: module, Package: "."})
 }

@@ -15,21 +15,21 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
-// TestUserFunctionsWorkAsDocumented builds the code in docs/functions.md and runs its tests. It then
-// adds one of the functions to a running cluster while clients call it.
+// TestUserFunctionsWorkAsDocumented builds the code in docs/functions.md, adds one of its functions
+// to a running cluster while clients call it, and runs the tests that the page shows.
 func TestUserFunctionsWorkAsDocumented(t *testing.T) {
 	parallelIfShort(t)
 	module := followFunctionsPage(t)
 
+	t.Run("rollout", func(t *testing.T) {
+		testFunctionRollout(t, buildWithoutTransfer(t, module), filepath.Join(module, "arakoon"))
+	})
 	t.Run("example-tests", func(t *testing.T) {
 		for _, tool := range []string{"vet", "test"} {
 			// The go command reports failed tests on standard output, which the error omits.
 			_, err := harness.Output(module, "sh", "-c", "go "+tool+" ./... >&2")
 			require.NoError(t, err)
 		}
-	})
-	t.Run("rollout", func(t *testing.T) {
-		testFunctionRollout(t, buildWithoutTransfer(t, module), filepath.Join(module, "arakoon"))
 	})
 }
 

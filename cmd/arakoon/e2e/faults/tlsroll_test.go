@@ -71,7 +71,7 @@ func TestControlDroppingOldCATooEarlyRejectsClients(t *testing.T) {
 	r.runAndDistribute(t, "tls ca drop")
 	require.ErrorContains(t, r.checkHandshakes(), untrustedCA)
 	r.load.stop()
-	require.ErrorIs(t, r.load.checkAvailable(), client.ErrTLS)
+	require.ErrorContains(t, r.load.checkAvailable(), untrustedCA)
 }
 
 // rotation is a scenario in which each node, and the workload, has its own directory of TLS files,

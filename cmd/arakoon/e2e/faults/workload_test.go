@@ -63,8 +63,10 @@ type workload struct {
 	// stoppedNodes is the set of names of nodes that may cause unknown outcomes, because the test
 	// has stopped them.
 	stoppedNodes sync.Map
-	// firstFailure is the first error that stoppedNodes does not explain.
-	firstFailure atomic.Pointer[error]
+
+	mu sync.Mutex
+	// failures holds the errors that stoppedNodes does not explain.
+	failures []error
 
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -111,13 +113,19 @@ func (w *workload) countFailure(err error) {
 	case err == nil || storeError(err) != nil:
 	case notExecuted(err):
 		w.refused.Add(1)
-		w.firstFailure.CompareAndSwap(nil, &err)
+		w.addFailure(err)
 	default:
 		w.unknown.Add(1)
 		if !w.causedByStoppedNode(err) {
-			w.firstFailure.CompareAndSwap(nil, &err)
+			w.addFailure(err)
 		}
 	}
+}
+
+func (w *workload) addFailure(err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.failures = append(w.failures, err)
 }
 
 // causedByStoppedNode reports whether err is a broken connection to one of stoppedNodes.
@@ -134,13 +142,12 @@ func (w *workload) causedByStoppedNode(err error) bool {
 	return false
 }
 
-// checkAvailable returns an error if an operation was refused, or if a running node left its
-// outcome unknown.
+// checkAvailable returns the errors of the operations that were refused, and of those whose outcome
+// a running node left unknown.
 func (w *workload) checkAvailable() error {
-	if err := w.firstFailure.Load(); err != nil {
-		return fmt.Errorf("a client was not served: %w", *err)
-	}
-	return nil
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return errors.Join(w.failures...)
 }
 
 // ackTracker records when updates are acknowledged. It is safe for concurrent use.
