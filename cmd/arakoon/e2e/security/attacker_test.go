@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
@@ -74,6 +75,9 @@ func newAttacker(t *testing.T, opts localcluster.Options) *attacker {
 	if runtime.GOOS != "linux" {
 		harness.Skip(t, "this test needs Linux to limit and measure memory, and for its many loopback addresses")
 	}
+	// The name of the directory becomes the cluster ID. It must not be a common word, because
+	// some attacks search responses for it.
+	opts.Dir = filepath.Join(harness.Dir(t), "the-secret-id")
 	opts.Lease = lease
 	opts.Memory = addressSpace
 	opts.Settings = []localcluster.Setting{{Key: "store_cache", Value: strconv.Itoa(storeCache)}}
@@ -83,12 +87,15 @@ func newAttacker(t *testing.T, opts localcluster.Options) *attacker {
 	return a.withKeyOf(tlssetup.FirstUser)
 }
 
-// reportf records a violation. It does not fail the test, because the negative controls expect
-// violations.
+// reportf records a violation, unless it is a duplicate. It does not fail the test, because the
+// negative controls expect violations.
 func (a *attacker) reportf(format string, args ...any) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.reported = append(a.reported, fmt.Errorf(format, args...))
+	err := fmt.Errorf(format, args...)
+	if !slices.ContainsFunc(a.reported, func(e error) bool { return e.Error() == err.Error() }) {
+		a.reported = append(a.reported, err)
+	}
 }
 
 func (a *attacker) violations() error {
