@@ -119,6 +119,9 @@ func startNative(b *testing.B, r role, opts localcluster.Options) *cluster {
 		cfg := nodes.ClientConfig()
 		// Otherwise hundreds of clients would each request the list of members every second.
 		cfg.FixedNodes = true
+		// Hundreds of clients start their TLS handshakes at once. On a slow machine these exceed
+		// the default timeout, and the retries then keep all of them from completing.
+		cfg.DialTimeout = stallTimeout
 		library, err := client.New(cfg)
 		return load.Arakoon{Client: library}, err
 	}
