@@ -11,7 +11,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -56,10 +58,23 @@ func corruptStore(t *testing.T, c *target) {
 // corruptMemory changes values that are not yet in the store file, as faulty RAM would. It needs no
 // repair, because the node repairs itself when its digest differs from that of the majority.
 func corruptMemory(t *testing.T, c *target) {
-	for i := range 3 { // A checkpoint may write a value to disk before it is corrupted.
-		marker := c.storeMarker(t, fmt.Sprint("in memory ", i))
-		overwriteInHeap(t, c.PID(victim), marker)
+	diverged := func() error {
+		status, err := c.Brief(c.ctx, victim)
+		if err == nil && status.Diverged == 0 {
+			return errors.New("the victim has not detected the corruption")
+		}
+		return err
 	}
+	// An attempt has no effect if a checkpoint writes the value to disk before it is corrupted.
+	var err error
+	for attempt := range 3 {
+		marker := c.storeMarker(t, fmt.Sprint("in memory ", attempt))
+		overwriteInHeap(t, c.PID(victim), marker)
+		if err = harness.Poll(c.ctx, 20*time.Second, diverged); err == nil {
+			break
+		}
+	}
+	require.NoError(t, err)
 }
 
 // storeMarker stores a value that repeats a random marker and is large enough for pages of its
@@ -89,7 +104,12 @@ func (c *target) readFromVictim(key string) error {
 }
 
 // overwriteInHeap changes each occurrence of marker in the anonymous writable memory of a process.
+// The process is paused meanwhile.
 func overwriteInHeap(t *testing.T, pid int, marker []byte) {
+	// On a busy machine, the search takes longer than the time between two checkpoints.
+	require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))
+	defer func() { assert.NoError(t, syscall.Kill(pid, syscall.SIGCONT)) }()
+
 	regions, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid))
 	require.NoError(t, err)
 	memory, err := os.OpenFile(fmt.Sprintf("/proc/%d/mem", pid), os.O_RDWR, 0)
