@@ -24,6 +24,8 @@ import (
 // TestStoreFileStopsGrowingUnderCompaction overwrites a fixed set of keys and periodically compacts
 // the revisions that are older than one period, as Kubernetes does. After a warm-up the store file
 // must not grow by more than 128 MiB, and writes must never pause for more than a lease period.
+//
+// With -short, too little is written to reach the size limit, so only the pauses can fail the test.
 func TestStoreFileStopsGrowingUnderCompaction(t *testing.T) {
 	const (
 		maxGrowth         = 128 << 20
@@ -54,8 +56,8 @@ func TestStoreFileStopsGrowingUnderCompaction(t *testing.T) {
 
 	writes := recorder.Take()
 	growth := peakSize - warmSize
-	t.Logf("%d keys, %d puts (%d failed), %d compactions, file of %d MiB, growth of %d MiB, longest pause %v",
-		keys, writes.Acked, writes.Failed, compactions, peakSize>>20, growth>>20, writes.Stall)
+	t.Logf("%d keys, %d puts (%d failed), %d compactions, file of %d KiB, growth of %d KiB, longest pause %v",
+		keys, writes.Acked, writes.Failed, compactions, peakSize>>10, growth>>10, writes.Stall)
 	require.Positive(t, peakSize, "no store file was found")
 	assert.LessOrEqual(t, growth, int64(maxGrowth), "growth of the store file after the warm-up, in bytes")
 	assert.LessOrEqual(t, writes.Stall, leasePeriod, "longest time without an acknowledged put")
