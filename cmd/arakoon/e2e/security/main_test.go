@@ -14,9 +14,11 @@
 // In a cluster with TLS, the attacker has the valid certificate of a user unless the description
 // of the attack states otherwise. To run a single attack:
 //
-//	make e2e SUITE=security RUN=Attack/tls/idle-clients
+//	make e2e SUITE=security RUN=Withstands/tls/idle-clients
 //
-// The attacks need Linux, about 10,000 file descriptors, and an otherwise idle machine, because
+// With -short, each attack runs in only one of the modes plaintext and tls.
+//
+// The attacks need Linux, about 15,000 file descriptors, and an otherwise idle machine, because
 // they measure how long clients wait. If the attack named baseline fails, the machine is too busy
 // for the other results to be meaningful.
 //
