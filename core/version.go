@@ -12,7 +12,7 @@ import "fmt"
 //
 // What a version adds enters the log only after that entry, so whatever is in a log is
 // read by every node. From there on nothing goes back. To raise Version, add a line, and
-// name the last commit of the version before in cmd/arakoon/e2e/faults/builds.go:
+// name the last commit of the version before in cmd/arakoon/e2e/faults/upgrade_test.go:
 //
 //	1  the first
 //	2  KindVersion, KindBatch2; a genesis may say with which version the cluster began;

@@ -13,7 +13,7 @@ jobs:
   ci:
     if: github.event_name != 'schedule'
     runs-on: ubuntu-latest
-    timeout-minutes: 18
+    timeout-minutes: 25
     steps:
       - uses: actions/checkout@v4
         with:
@@ -27,7 +27,7 @@ jobs:
           java-version: "17"
       - run: make ci
         env:
-          HUNT: --junit sim-out/junit.xml --json sim-out/hunt.json
+          HUNT_FLAGS: --junit sim-out/junit.xml --json sim-out/hunt.json
       - if: always()
         uses: actions/upload-artifact@v4
         with:

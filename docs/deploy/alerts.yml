@@ -1,6 +1,6 @@
 # Alert rules for Prometheus, for any number of clusters; prometheus.yml shows the labels that they need.
 # critical: updates fail or data is at risk. warning: look at it today.
-# Headings in quotes are those of docs/operations.md. "make alerts" makes each rule fire.
+# Headings in quotes are those of docs/operations.md. "make e2e SUITE=monitoring" makes each rule fire.
 groups:
   - name: arakoon-cluster
     rules:

@@ -155,16 +155,13 @@ const playLimit = 3 * time.Minute
 var firedCheck = regexp.MustCompile(`(?m)^(?:FAILED|FAIL|RED|check) +([\w-]+)`)
 
 // play takes the run of a bug, with some planted, in a process of its own, and returns the
-// checks that fired. A target of make plants by itself, and ends well if the bug was seen.
+// checks that fired.
 func (b *bug) play(ctx context.Context, plant string) (fired []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, playLimit)
 	defer cancel()
 	args := b.command()
-	if args[0] == "make" {
-		if exec.CommandContext(ctx, "make", args[1:]...).Run() == nil {
-			fired = args[1:]
-		}
-		return fired, nil
+	if args[0] == "e2e" {
+		return passedControl(ctx, args[1], args[2]), nil
 	}
 	if args[0] == "test" {
 		return failedTests(ctx, args[1], append(args, "core")[2], plant), nil
@@ -192,6 +189,18 @@ func failedTests(ctx context.Context, name, pkg, plant string) []string {
 	cmd.Env = append(os.Environ(), "ARAKOON_PLANT="+plant)
 	if out, _ := cmd.Output(); strings.Contains(string(out), "--- FAIL: "+name) { // a build that fails shows nothing
 		return []string{"test"}
+	}
+	return nil
+}
+
+// passedControl runs a negative control of an end-to-end suite, and returns "e2e" if it passes.
+// A control injects its bug itself, and passes only if that bug is detected.
+func passedControl(ctx context.Context, name, suite string) []string {
+	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-vet=off", "-tags", "e2e", "-short", "-v", "-run", "^"+name+"$", "./cmd/arakoon/e2e/"+suite)
+	out, err := cmd.Output()
+	// The exit status is also 0 if the test was skipped or does not exist.
+	if err == nil && strings.Contains(string(out), "--- PASS: "+name+" ") {
+		return []string{"e2e"}
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ type proseLine struct {
 // prose returns the comments of a Go file, a Makefile, a script or a YAML file, and every line of a page.
 func (s *source) prose() (all []proseLine) {
 	switch {
-	case path.Ext(s.Path) == ".md":
+	case path.Ext(s.Path) == ".md", s.Path == ".ci/run": // that script selects tests by name
 		return proseLines(1, s.Text)
 	case path.Base(s.Path) == "Makefile", s.Dir() == ".ci", path.Ext(s.Path) == ".yml", path.Ext(s.Path) == ".yaml":
 		for _, line := range proseLines(1, s.Text) {

@@ -57,7 +57,7 @@ func (s *ConnStore) Set(_ context.Context, key string, value []byte) error {
 func (s *ConnStore) SetAll(_ context.Context, entries []client.Entry) error {
 	var sequence command.Sequence
 	for _, e := range entries {
-		sequence.Updates = append(sequence.Updates, command.Set{Key: e.Key, Value: e.Value})
+		sequence.Updates = append(sequence.Updates, command.Set(e))
 	}
 	return s.update(sequence, wire.OpSequence)
 }
@@ -77,7 +77,7 @@ func (s *ConnStore) Between(_ context.Context, first, last string) ([]client.Ent
 	reply, err := s.query(query, wire.OpRangeEntries)
 	entries := make([]client.Entry, len(reply.Entries))
 	for i, e := range reply.Entries {
-		entries[i] = client.Entry{Key: e.Key, Value: e.Value}
+		entries[i] = client.Entry(e)
 	}
 	return entries, err
 }

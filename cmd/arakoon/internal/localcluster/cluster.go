@@ -31,15 +31,12 @@ type Options struct {
 	// Settings are further options of a new cluster's file. Each stands where the
 	// table of options wants it: in [global], or in every node's section.
 	Settings []Setting
-	// TLS locks a new cluster as "arakoon tls init" does; so does the environment variable TLSEnv, if it
-	// isn't empty. PlainAdmin lets its admin ports speak plain HTTP too.
+	// TLS secures a new cluster as "arakoon tls init" does. PlainAdmin lets its admin ports accept
+	// plain HTTP too.
 	TLS, PlainAdmin bool
 	// Etcd gives each node of a new cluster a port for etcd's clients.
 	Etcd bool
-	// ClearText leaves a new cluster without TLS, whatever TLSEnv says.
-	ClearText bool
-	// Tiny adds TinySettings to a new cluster; so does the environment variable
-	// TinyEnv, if it isn't empty.
+	// Tiny adds TinySettings to a new cluster.
 	Tiny bool
 	// StopGrace is how long a process may take to end after SIGTERM; 0: 10 s.
 	StopGrace time.Duration
@@ -69,10 +66,9 @@ func Open(opts Options) (*Cluster, error) {
 	opts.Nodes = cmp.Or(opts.Nodes, 3)
 	opts.Lease = cmp.Or(opts.Lease, 2*time.Second)
 	opts.StopGrace = cmp.Or(opts.StopGrace, defaultGrace)
-	if opts.Tiny || os.Getenv(TinyEnv) != "" {
+	if opts.Tiny {
 		opts.Settings = append(TinySettings(), opts.Settings...) // the last one counts
 	}
-	opts.TLS = opts.TLS || !opts.ClearText && os.Getenv(TLSEnv) != ""
 	dir, err := filepath.Abs(opts.Dir)
 	if err != nil {
 		return nil, err

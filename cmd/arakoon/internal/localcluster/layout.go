@@ -26,12 +26,6 @@ const (
 // Setting is one option of a cluster's file.
 type Setting struct{ Key, Value string }
 
-// TinyEnv is the environment variable that makes every new cluster a tiny one.
-const TinyEnv = "ARAKOON_TEST_TINY"
-
-// TLSEnv is the environment variable that makes every new cluster speak TLS.
-const TLSEnv = "ARAKOON_TEST_TLS"
-
 // TinySettings make everything happen all the time that otherwise takes hours:
 // small segments, a checkpoint every second, and hardly any log behind it.
 func TinySettings() []Setting {

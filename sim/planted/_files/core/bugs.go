@@ -48,7 +48,7 @@ var (
 	BugAmnesiaUnheard      = bug("amnesia-unheard", "schedule", "durable-before-send", "a node that is told that it has forgotten what it acknowledged votes on")
 	BugGenesisOfAnybody    = bug("genesis-of-anybody", "scenario forged-genesis", "", "a blank node adopts a genesis that doesn't name its incarnation")
 	BugBallotsUnbounded    = bug("ballots-unbounded", "scenario last-ballot", "", "a peer's ballot is taken up, however high it is")
-	BugEachComplaintLogged = bug("each-complaint-logged", "make attack-planted", "", "each connection of a stranger gives the log a line")
+	BugEachComplaintLogged = bug("each-complaint-logged", "e2e TestControlNoiseFloodsLogWithoutRateLimit security", "", "each connection of a stranger gives the log a line")
 
 	// Members.
 	BugOldIDVotes          = bug("old-id-votes", "test TestReadmission_ARolledBackDiskGetsANewID", "", "a disk votes on under the id whose promises it has forgotten")

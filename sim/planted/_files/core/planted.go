@@ -9,7 +9,7 @@ type Bug int
 // BugInfo is a line of the table (bugs.go).
 type BugInfo struct {
 	Name   string // as Plant takes it
-	Run    string // the command of arakoon-sim, the test (of core, unless a package follows), or the target of make, that shows it
+	Run    string // how to show it: a command of arakoon-sim, "test NAME [PACKAGE]", or "e2e NAME SUITE"
 	Checks string // that fire then, separated by commas; "": the run has its own
 	Leaves string // what the bug leaves out
 }

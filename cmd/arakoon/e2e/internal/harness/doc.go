@@ -6,7 +6,7 @@
 //
 //	func TestMain(m *testing.M) { harness.Main(m) }
 //
-//	func TestClusterSurvivesLossOfMaster(t *testing.T) {
+//	func TestClusterStaysConsistentThroughCrashes(t *testing.T) {
 //		cluster, master := harness.StartCluster(t, localcluster.Options{})
 //		for range harness.Size(20, 2) {
 //			require.NoError(t, cluster.Kill(master))
