@@ -3,6 +3,14 @@
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
+# These count only on the command line. Their names are too common to take them from the environment.
+ARGS =
+CHECK =
+RUN =
+SHORT =
+STATUS =
+SUITE =
+
 # JOBS is the number of processes that the simulator and the fuzzer run at once.
 export JOBS ?= 2
 
@@ -23,7 +31,7 @@ dev: ## Build the server and start a cluster of three nodes (ARGS=--once kills t
 check: ## Check a change quickly: simulated clusters, scenarios, and the tests of the changed packages
 	@.ci/step check .ci/check
 
-test: ## Run the unit and integration tests, with the race detector where there are goroutines
+test: ## Run the unit and integration tests, with the race detector where there are goroutines (ARGS=-count=1)
 	@.ci/step test .ci/test $(ARGS)
 
 lint: ## Run gofmt, vet, staticcheck, exhaustive and the architecture checks
@@ -58,16 +66,16 @@ e2e: ## Run end-to-end tests (SUITE=faults RUN=regexp SHORT=1 ARGS=-seed=7; the 
 	@.ci/step e2e .ci/e2e $(ARGS)
 
 bench: ## Compare the speed with etcd and with an earlier build (RUN=regexp SHORT=1)
-	@.ci/step bench go test -C cmd/arakoon/e2e/etcd -tags e2e -timeout 2h -v -bench "$${RUN:-.}" -benchtime 1x $(if $(SHORT),-short) ./bench $(ARGS)
+	@.ci/step bench .ci/bench $(ARGS)
 
 # These reach the recipes through the environment, so that a regular expression needs no extra quotes.
 override RUN := $(value RUN)
-export SUITE RUN SHORT
+export SUITE RUN SHORT STATUS
 
 ##@ Releases and continuous integration
 
 release: ## Build binaries, packages and images into bin/release (CHECK=1 also installs and tests them, as root)
-	@.ci/$(if $(CHECK),package,release)
+	@.ci/$(if $(filter 1,$(CHECK)),package,release)
 
 ci: ## Run everything that a change must pass
 	@.ci/run

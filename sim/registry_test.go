@@ -51,7 +51,7 @@ func TestCases(t *testing.T) {
 
 // Every check stands in its file, and has cases here or in package oracle.
 func TestChecks_HaveCases(t *testing.T) {
-	elsewhere, err := os.ReadFile("oracle/cases_test.go")
+	elsewhere, err := os.ReadFile("internal/oracle/cases_test.go")
 	require.NoError(t, err)
 	known := map[string]bool{}
 	for _, c := range Checks() {

@@ -1,5 +1,5 @@
-# What every change has to pass, and what runs every night. Each step is a target
-# of the Makefile, so that it can be repeated by hand.
+# The checks that every change must pass, and the nightly jobs that fit a hosted runner.
+# "make nightly" needs root and several hours, so it runs on a dedicated machine instead.
 name: ci
 on:
   push:
@@ -50,6 +50,22 @@ jobs:
           distribution: temurin
           java-version: "17"
       - run: make tla
+
+  # The etcd suite and the benchmarks are a separate module that is too large to compile for
+  # every change.
+  etcd:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: go vet -C cmd/arakoon/e2e/etcd -tags e2e ./...
+      - run: make e2e SUITE=etcd SHORT=1
+        env:
+          ARAKOON_E2E_NO_SKIP: "1"
 
   # A fleet: each of its jobs runs the seeds that are its index modulo 8, from a
   # fresh start of its own, so no two of them ever run the same seed.

@@ -9,14 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestRepositoryFollowsTheRules(t *testing.T) {
-	findings, err := checkTree("../../..")
-	require.NoError(t, err)
-	for _, f := range findings {
-		t.Error(f)
-	}
-}
-
 func TestWhatLiesAboutInTheRootIsNamed(t *testing.T) {
 	entries := fstest.MapFS{"core/a.go": {}, ".ci/run": {}, "bin/x": {}, "a.prof": {}, "go.mod": {}, "left.out": {}}
 	top, err := entries.ReadDir(".")

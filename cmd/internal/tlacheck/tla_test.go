@@ -101,7 +101,7 @@ func TestChoose_LongestFirstAndNothingUnknown(t *testing.T) {
 // The table, the files and the specs agree: each file has its line, each fault
 // that a line names stands in the model's cfg and in the spec.
 func TestTable_MatchesTheFiles(t *testing.T) {
-	dir := filepath.Join("..", "..", "tla")
+	dir := filepath.Join("..", "..", "..", "tla")
 	all, err := loadModels(dir)
 	require.NoError(t, err)
 	bug := regexp.MustCompile(`Bug = \{"([a-z-]+)"\}`)
@@ -166,7 +166,7 @@ func TestTLC_ASmallModelAndItsFault(t *testing.T) {
 		t.Logf("left out: no %s yet, make tla fetches it", artifact)
 		return
 	}
-	dir := filepath.Join("..", "..", "tla")
+	dir := filepath.Join("..", "..", "..", "tla")
 	all, err := loadModels(dir)
 	require.NoError(t, err)
 	chosen, err := choose(all, "", []string{"RCtiny", "MUT_CollapseUncommitted"})
@@ -178,7 +178,7 @@ func TestTLC_ASmallModelAndItsFault(t *testing.T) {
 // A run may be left out only as long as nothing that TLC reads has changed.
 func TestChecked_AnyChangeCounts(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("..", "..", "tla"))))
+	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("..", "..", "..", "tla"))))
 	require.NoError(t, noteChecked(dir))
 	for _, name := range []string{"models.txt", "TLogPaxos.tla", "models/MCtiny.cfg"} {
 		same, err := isChecked(dir)

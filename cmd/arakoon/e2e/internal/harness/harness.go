@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// NoSkipEnv is the environment variable that turns every skip into a failure if it is not empty.
+// NoSkipEnv is the environment variable that turns every skip into a failure if its value is 1.
 // The nightly run sets it, so that a missing tool cannot silently disable a test.
 const NoSkipEnv = "ARAKOON_E2E_NO_SKIP"
 
@@ -75,7 +75,7 @@ func Size[T any](full, short T) T {
 func Skip(t testing.TB, format string, args ...any) {
 	t.Helper()
 	reason := fmt.Sprintf(format, args...)
-	if os.Getenv(NoSkipEnv) != "" {
+	if os.Getenv(NoSkipEnv) == "1" {
 		t.Fatalf("%s (%s is set, so the test fails instead of being skipped)", reason, NoSkipEnv)
 	}
 	t.Skip(reason)
