@@ -70,11 +70,14 @@ func TestChecks_HaveCases(t *testing.T) {
 func reported(t *testing.T) []string {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
-	below, err := filepath.Glob("*/*.go")
-	require.NoError(t, err)
+	for _, pattern := range []string{"*/*.go", "internal/*/*.go"} {
+		below, err := filepath.Glob(pattern)
+		require.NoError(t, err)
+		files = append(files, below...)
+	}
 	var ids []string
 	reports := regexp.MustCompile(`(?:[Vv]iolated|[Ff]ail|failAndEnd)\("([a-z-]+)"`)
-	for _, f := range append(files, below...) {
+	for _, f := range files {
 		text, err := os.ReadFile(f)
 		require.NoError(t, err)
 		if strings.HasSuffix(f, "_test.go") {

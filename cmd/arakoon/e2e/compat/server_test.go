@@ -5,6 +5,7 @@ package compat
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"path/filepath"
 	"testing"
 	"time"
@@ -72,6 +73,14 @@ func startServer(t *testing.T, v variant, clusterID string) *server {
 	defer cancel()
 	_, err = c.KeyCount(ctx)
 	require.NoError(t, err, "waiting for the node to become master")
+
+	// Some requests are answered from the published status, which may lag behind that first read.
+	require.NoError(t, harness.Poll(ctx, harness.Timeout, func() error {
+		if status := node.Status(); status.Applied == 0 || !status.Serving {
+			return errors.New("the node's status does not show that it serves")
+		}
+		return nil
+	}))
 	return s
 }
 
