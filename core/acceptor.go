@@ -28,7 +28,8 @@ type acceptedEntry struct {
 }
 
 func (a *acceptor) restore(r Restored) {
-	a.promised, a.commit = r.Promised, r.Commit
+	a.promised = r.Promised
+	a.commit = r.Commit
 	for _, e := range r.Entries {
 		if e.Instance != a.commit+Instance(len(a.accepted))+1 {
 			assertf("restored instance %d behind %d entries above %d", e.Instance, len(a.accepted), a.commit)

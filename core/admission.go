@@ -222,7 +222,8 @@ func (n *Node) withAddresses() (m Membership, moved bool) {
 			seat := n.SeatOf(v.Name)
 			if address := cmp.Or(n.ownAddress(seat), v.Address, n.cfg.Seats[seat].Address); address != v.Address {
 				v.Address = address
-				*members, moved = withMember(*members, v), true
+				*members = withMember(*members, v)
+				moved = true
 			}
 		}
 	}

@@ -125,7 +125,9 @@ func (n *Node) crossBoundary() {
 // nextLeader is the new voter that should campaign first: this master, unless it leaves or was told
 // to hand over; else the ready voter with the longest log; else any that may lead.
 func (n *Node) nextLeader() Seat {
-	best, anybody, h := NoSeat, n.cfg.Self, &n.proposer.handOver
+	best := NoSeat
+	anybody := n.cfg.Self
+	h := &n.proposer.handOver
 	for _, v := range n.locality.setting.Members.Voters {
 		switch seat := n.SeatOf(v.Name); {
 		case seat == n.cfg.Self || seat == NoSeat || !n.mayLead(v):
@@ -151,7 +153,9 @@ func (n *Node) nextLeader() Seat {
 // enterEpoch makes the new voters the ones that count, and tells old and new ones: those that
 // lack the last instances fetch them, and a candidate that spoke too early speaks again.
 func (n *Node) enterEpoch() {
-	old, oldSeats, oldID := n.members.Membership, n.identity.voters, n.identity.member
+	old := n.members.Membership
+	oldSeats := n.identity.voters
+	oldID := n.identity.member
 	n.seatMembers()
 	n.members.departed = Member{}
 	for _, v := range old.Voters {
@@ -181,7 +185,9 @@ func (n *Node) forgetVoter(seat Seat) {
 		return
 	}
 	p := &n.learner.peers[seat]
-	p.acked, p.vote, p.applicant = Acknowledged{}, heardVote{}, applicant{}
+	p.acked = Acknowledged{}
+	p.vote = heardVote{}
+	p.applicant = applicant{}
 	n.forgetDigestsOf(seat)
 }
 
@@ -206,8 +212,10 @@ func (n *Node) hearOfEpoch(env *Envelope) {
 	if env.Epoch <= n.members.Epoch || !n.knowsThisDisk(env) || n.now < n.LeaseEnd() {
 		return
 	}
-	p, chosen := &n.learner.peers[env.From], env.Epoch-1
-	p.incarnation, p.epoch = env.FromInc, env.Epoch
+	p := &n.learner.peers[env.From]
+	chosen := env.Epoch - 1
+	p.incarnation = env.FromInc
+	p.epoch = env.Epoch
 	news := env.Epoch > n.members.newestEpoch
 	n.members.newestEpoch = max(n.members.newestEpoch, env.Epoch)
 	switch {

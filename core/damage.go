@@ -56,7 +56,8 @@ func (n *Node) heal() {
 	if !d.any() {
 		return
 	}
-	if d.progressAt = n.now; n.learner.commit < d.lastAccepted || d.needsBarrier {
+	d.progressAt = n.now
+	if n.learner.commit < d.lastAccepted || d.needsBarrier {
 		return
 	}
 	n.append(Record{Kind: RecordHealed, Instance: d.commitAtStart})
@@ -75,7 +76,8 @@ func (n *Node) seekBarrier() {
 		d.progressAt = n.now
 		b := n.nextBallot()
 		n.promise(b)
-		n.proposer.role, n.proposer.ballot = RoleCandidate, b
+		n.proposer.role = RoleCandidate
+		n.proposer.ballot = b
 		n.trace(Event{Action: ActStart, Ballot: b, Instance: n.learner.commit + 1})
 		n.leaveBallot() // this node asks for no promises, so the ballot stays unused
 	}

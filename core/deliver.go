@@ -7,7 +7,8 @@ func (n *Node) onDeliver(env *Envelope) {
 		n.countRefusal("wrong seat")
 		return
 	}
-	if n.detectFork(env); n.Forked() {
+	n.detectFork(env)
+	if n.Forked() {
 		n.countRefusal(RefusedHistory)
 		return
 	}

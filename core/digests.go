@@ -250,7 +250,8 @@ func (m *keptDigest) majorityDiffers(data Quorum) bool {
 // verified there. If a majority has another, it has diverged. If sums differ and none has a
 // majority, it is in doubt. Digests below a verified one of their kind no longer count.
 func (n *Node) updateVerdict(m *keptDigest) {
-	k, data := m.Kind.index(), Majority(n.identity.voters)
+	k := m.Kind.index()
+	data := Majority(n.identity.voters)
 	switch {
 	case data.Met(m.agree):
 		n.verify(m)
@@ -311,7 +312,8 @@ func (n *Node) forgetDigestsOf(seat Seat) {
 // endDoubtIfAlone ends a doubt that nobody is left to end: an only voter compares with nobody.
 func (n *Node) endDoubtIfAlone() {
 	if n.digests.verdict == VerdictUnverified && n.identity.voters == SeatSet(0).With(n.cfg.Self) {
-		n.digests.verdict, n.digests.doubt = VerdictNone, [digestKinds]Instance{}
+		n.digests.verdict = VerdictNone
+		n.digests.doubt = [digestKinds]Instance{}
 	}
 }
 
@@ -320,7 +322,8 @@ func (n *Node) agreedDigests() (out []Digest) {
 	for _, kept := range n.digests.kept {
 		for k, count := len(kept)-1, 0; k >= 0 && count < sentDigests; k-- {
 			if n.electionQuorum().Met(kept[k].agree) {
-				out, count = append(out, kept[k].Digest), count+1
+				out = append(out, kept[k].Digest)
+				count++
 			}
 		}
 	}
@@ -366,7 +369,8 @@ func (n *Node) tickDoubt() {
 	if n.digests.verdict != VerdictUnverified || n.now < n.digests.freezeAt || n.learner.commit < n.proposer.barrier || len(n.proposer.inFlight) > 0 || n.changingVoters() {
 		return
 	}
-	if n.digests.freezes++; n.digests.freezes > maxDoubtFreezes && !n.onlyElectable() {
+	n.digests.freezes++
+	if n.digests.freezes > maxDoubtFreezes && !n.onlyElectable() {
 		n.stepDownAndBackOff()
 		return
 	}

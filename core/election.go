@@ -39,8 +39,12 @@ type receivedPromise struct {
 const maxTimeoutDoublings = 3
 
 func (e *election) clear() {
-	e.granted, e.promises, e.from, e.preVoteBallot = 0, nil, 0, Ballot{}
-	e.retryAt, e.deadline = Never, Never
+	e.granted = 0
+	e.promises = nil
+	e.from = 0
+	e.preVoteBallot = Ballot{}
+	e.retryAt = Never
+	e.deadline = Never
 }
 
 // bestEntries returns, for the instances above commit that any promise reports,
@@ -182,7 +186,8 @@ func (n *Node) startCandidacy() {
 	b := n.election.preVoteBallot
 	n.election.clear()
 	n.promise(b)
-	n.proposer.role, n.proposer.ballot = RoleCandidate, b
+	n.proposer.role = RoleCandidate
+	n.proposer.ballot = b
 	if n.cfg.Preferred.Has(n.cfg.Self) {
 		n.election.readiness.readySince = Never
 		n.election.readiness.failedBallots++

@@ -41,7 +41,9 @@ func (n *Node) Clone() *Node {
 // also drops the voters' progress, which is right only if the node will never hand over.
 func (n *Node) Forget(dropProgress bool) Position {
 	was := n.log.durablePosition
-	n.log.lastPosition, n.log.durablePosition, n.log.durable.position = n.log.lastPosition-was, 0, 0
+	n.log.lastPosition -= was
+	n.log.durablePosition = 0
+	n.log.durable.position = 0
 	for k := range n.log.pending {
 		n.log.pending[k].position -= was
 	}
@@ -79,14 +81,16 @@ func (n *Node) forgetMembers() {
 	}
 	for k := range n.learner.peers {
 		p := &n.learner.peers[k]
-		p.applicant, p.file = applicant{}, heardFile{}
+		p.applicant = applicant{}
+		p.file = heardFile{}
 		if p.epoch <= n.members.Epoch {
 			p.epoch = 0
 		}
 		switch {
 		case p.voter == nil:
 		case n.members.Epoch != 0:
-			p.fetchedFrom, p.incarnation = Incarnation{}, Incarnation{}
+			p.fetchedFrom = Incarnation{}
+			p.incarnation = Incarnation{}
 		case n.NameOf(Seat(k)) != n.members.Change.Removed:
 			p.fetchedFrom = Incarnation{}
 		}
@@ -183,10 +187,12 @@ func (n *Node) codeMembers(c *coder) {
 		}
 		n.codeAdmissions(c)
 	}
-	if c.Failed = c.Failed || len(n.learner.peers) != len(n.cfg.Seats); c.encode || c.Failed {
+	c.Failed = c.Failed || len(n.learner.peers) != len(n.cfg.Seats)
+	if c.encode || c.Failed {
 		return
 	}
-	if n.members.Membership = (Membership{}); n.identity.genesis != nil {
+	n.members.Membership = (Membership{})
+	if n.identity.genesis != nil {
 		n.seatMembers()
 	}
 }
@@ -210,7 +216,8 @@ func (n *Node) codeAdmissions(c *coder) {
 }
 
 func (c *coder) applicant(a *applicant) {
-	if c.bytes(a.disk[:]); a.disk.IsZero() {
+	c.bytes(a.disk[:])
+	if a.disk.IsZero() {
 		return
 	}
 	c.instance(&a.commit)

@@ -168,7 +168,9 @@ func (n *Node) successor() Seat {
 
 // resign ends this node's mastership in favour of a seat; sendRelease tells the others.
 func (n *Node) resign(to Seat) {
-	b, commit, h := n.proposer.ballot, n.learner.commit, n.proposer.handOver
+	b := n.proposer.ballot
+	commit := n.learner.commit
+	h := n.proposer.handOver
 	n.sendCommitNotice()
 	n.proposer.handOver = handOver{}
 	n.stepDown()

@@ -282,7 +282,9 @@ func (n *Node) adopt(g *Genesis, adopted SeatSet) {
 }
 
 func (n *Node) keepGenesis(g *Genesis, adopted SeatSet) {
-	n.identity.pending, n.identity.pendingAdopted, n.identity.pendingPosition = g, adopted, n.log.lastPosition+1
+	n.identity.pending = g
+	n.identity.pendingAdopted = adopted
+	n.identity.pendingPosition = n.log.lastPosition + 1
 	n.append(Record{Kind: RecordGenesis, Bytes: EncodeGenesis(nil, g)})
 	n.append(adoptedRecord(adopted))
 }
@@ -298,7 +300,8 @@ func (n *Node) noteAdopted(adopted SeatSet) {
 	if n.identity.genesis == nil || known.Covers(adopted&n.identity.genesis.VoterSeats()) {
 		return
 	}
-	n.identity.pendingAdopted, n.identity.pendingPosition = known|adopted&n.identity.genesis.VoterSeats(), n.log.lastPosition+1
+	n.identity.pendingAdopted = known | adopted&n.identity.genesis.VoterSeats()
+	n.identity.pendingPosition = n.log.lastPosition + 1
 	n.append(adoptedRecord(n.identity.pendingAdopted))
 }
 
@@ -318,7 +321,9 @@ func (n *Node) onIdentityDurable() {
 	before := n.identity.allAdopted()
 	g := n.identity.pending
 	n.identity.adopted |= n.identity.pendingAdopted
-	n.identity.pending, n.identity.pendingAdopted, n.identity.pendingPosition = nil, 0, 0
+	n.identity.pending = nil
+	n.identity.pendingAdopted = 0
+	n.identity.pendingPosition = 0
 	if g != nil {
 		n.enterCluster(g)
 		n.proposer.role = n.restingRole()

@@ -32,7 +32,8 @@ func (n *Node) ballotPlausible(from Seat, msg Message) bool {
 	if b.Round <= own || b.Round-own <= MaxLeap {
 		return true
 	}
-	l, period := &n.leap, n.cfg.LeasePeriod
+	l := &n.leap
+	period := n.cfg.LeasePeriod
 	switch {
 	case l.nextAt == 0 || n.now >= l.nextAt.Add(2*period): // the first, or after a silence
 		l.doubled, l.nextAt = 0, n.now.Add(period)
@@ -42,7 +43,8 @@ func (n *Node) ballotPlausible(from Seat, msg Message) bool {
 	if b.Round-own <= MaxLeap<<l.doubled && b.Round <= halfOfRounds {
 		return true
 	}
-	l.from, l.ballot = from, b
+	l.from = from
+	l.ballot = b
 	n.countRefusal("a ballot too far above this node's own")
 	return false
 }

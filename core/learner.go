@@ -209,7 +209,8 @@ func (n *Node) sources() SeatSet {
 
 // nextSource is the source that follows the one asked last.
 func (n *Node) nextSource() Seat {
-	seats, sources := Seat(len(n.learner.peers)), n.sources()
+	seats := Seat(len(n.learner.peers))
+	sources := n.sources()
 	for k := Seat(1); k <= seats; k++ {
 		seat := (n.learner.source%seats + k) % seats
 		if seat != n.cfg.Self && sources.Has(seat) {

@@ -48,7 +48,8 @@ func margin(period time.Duration) time.Duration {
 // no longer than the longest period on disk.
 func (l *lease) startQuarantine(now Time, r Restored) {
 	l.longestPeriod = r.LongestLease
-	l.heartbeatAt, l.stepDownAt = Never, Never
+	l.heartbeatAt = Never
+	l.stepDownAt = Never
 	if l.longestPeriod > 0 {
 		l.quarantineEnd = now.Add(l.longestPeriod + margin(l.longestPeriod))
 		l.quarantineBallot = r.Promised
@@ -85,12 +86,18 @@ func (l *lease) freeAt(m MemberID) Time {
 
 // begin is called when a ballot is won: no lease yet, one must come in time.
 func (l *lease) begin(now Time, timeout time.Duration) {
-	l.end, l.rounds, l.heartbeatAt, l.stepDownAt = 0, [leaseRounds]leaseRound{}, now, now.Add(timeout)
+	l.end = 0
+	l.rounds = [leaseRounds]leaseRound{}
+	l.heartbeatAt = now
+	l.stepDownAt = now.Add(timeout)
 }
 
 // revoke ends this node's own lease and its heartbeats. Its grant to itself stays.
 func (l *lease) revoke() {
-	l.end, l.rounds, l.heartbeatAt, l.stepDownAt = 0, [leaseRounds]leaseRound{}, Never, Never
+	l.end = 0
+	l.rounds = [leaseRounds]leaseRound{}
+	l.heartbeatAt = Never
+	l.stepDownAt = Never
 }
 
 // heartbeat starts a round: the master's period counts from now, when the
@@ -123,7 +130,8 @@ func (n *Node) grantTo(b Ballot, period time.Duration) {
 	if b.Member == n.lease.grant.Member {
 		end = max(end, n.lease.grantEnd) // a late request shortens nothing
 	}
-	n.lease.grant, n.lease.grantEnd = b, end
+	n.lease.grant = b
+	n.lease.grantEnd = end
 }
 
 // grantIsDurable reports whether the quarantine after a restart would cover a grant in ballot b for
@@ -204,7 +212,8 @@ func (n *Node) extendLease() {
 		}
 		end := r.sentAt.Add(n.cfg.LeasePeriod)
 		if r.round != 0 && end > n.lease.end && n.electionQuorum().Met(grants) {
-			n.lease.end, n.lease.stepDownAt = end, max(end, n.lease.stepDownAt)
+			n.lease.end = end
+			n.lease.stepDownAt = max(end, n.lease.stepDownAt)
 			n.trace(Event{Action: ActHold, Ballot: n.proposer.ballot, Round: r.round})
 		}
 	}

@@ -280,7 +280,8 @@ func (n *Node) failWaitingWaivers() {
 	for _, w := range n.locality.waiting {
 		n.answerOperator(w.requestID, steppedDown)
 	}
-	n.locality.lastWaiver, n.locality.waiting = 0, nil
+	n.locality.lastWaiver = 0
+	n.locality.waiting = nil
 }
 
 // Setting returns the setting in force, as far as this node knows what is

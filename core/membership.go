@@ -104,7 +104,8 @@ func (m Membership) InForce(i Instance) Membership {
 
 // withChange returns the membership that a change leads to.
 func (m Membership) withChange(c Change) Membership {
-	m.Epoch, m.Change = c.From, Change{}
+	m.Epoch = c.From
+	m.Change = Change{}
 	m.Voters = withoutMember(m.Voters, c.Removed)
 	if c.Added.Name != "" {
 		m.Voters = withMember(m.Voters, c.Added)
@@ -116,7 +117,8 @@ func (m Membership) withChange(c Change) Membership {
 func (m Membership) withoutLearner(name string) Membership {
 	m.Learners = withoutMember(m.Learners, name)
 	if m.Joining == name {
-		m.Joining, m.Replaces = "", ""
+		m.Joining = ""
+		m.Replaces = ""
 	}
 	return m
 }

@@ -41,7 +41,8 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	}
 	n := &Node{cfg: cfg, rng: newRNG(cfg.Seed), now: now, refusals: map[string]uint64{}}
 	n.learner = learner{commit: r.Commit, applied: r.Applied, peers: make([]peer, len(cfg.Seats)), source: NoSeat, fetchDeadline: Never}
-	n.members.file, n.members.reportAt = cfg.Seats, now
+	n.members.file = cfg.Seats
+	n.members.reportAt = now
 	if err := n.restoreIdentity(r); err != nil {
 		return nil, err
 	}
@@ -153,11 +154,18 @@ func (e *Effects) reset() {
 	clear(e.Append) // values and messages may be large: let them be collected
 	clear(e.Send)
 	clear(e.SendAfterSync)
-	e.Append, e.Save = e.Append[:0], false
-	e.Send, e.SendAfterSync = e.Send[:0], e.SendAfterSync[:0]
-	e.Failed, e.Proposed, e.Feed = e.Failed[:0], e.Proposed[:0], e.Feed[:0]
-	e.Install, e.Relay, e.Outcomes = e.Install[:0], e.Relay[:0], e.Outcomes[:0]
-	e.Trace, e.PeersChanged = e.Trace[:0], false
+	e.Append = e.Append[:0]
+	e.Save = false
+	e.Send = e.Send[:0]
+	e.SendAfterSync = e.SendAfterSync[:0]
+	e.Failed = e.Failed[:0]
+	e.Proposed = e.Proposed[:0]
+	e.Feed = e.Feed[:0]
+	e.Install = e.Install[:0]
+	e.Relay = e.Relay[:0]
+	e.Outcomes = e.Outcomes[:0]
+	e.Trace = e.Trace[:0]
+	e.PeersChanged = false
 }
 
 // onTimers does everything that is due. Each timer is looked at on every Step,

@@ -120,7 +120,8 @@ func (n *Node) remove(o Order) Outcome {
 func (n *Node) addExistingVoter(o Order) Outcome {
 	name, seat := o.Node.Name, n.SeatOf(o.Node.Name)
 	answers := n.answering(n.now.Add(-n.cfg.LeasePeriod), 0).Has(seat)
-	claimed, disk := !answers && n.hasApplicant(seat), n.learner.peers[seat].applicant.disk
+	claimed := !answers && n.hasApplicant(seat)
+	disk := n.learner.peers[seat].applicant.disk
 	replaced := o.Verb == VerbReplace && o.Repeated && n.members.Voter(o.Old) == nil
 	o.Repeated = o.Repeated || o.Verb == VerbAdd && n.listedLater(name) // the files may have been faster
 	wantsVote := o.Verb == VerbPromote || o.Verb == VerbAdd || replaced
@@ -140,7 +141,8 @@ func (n *Node) addExistingVoter(o Order) Outcome {
 
 // addLearner makes a learner of a node that is no voter, and notes that it is to get a vote, if so.
 func (n *Node) addLearner(o Order) Outcome {
-	m, name := n.members.Membership, o.Node.Name
+	m := n.members.Membership
+	name := o.Node.Name
 	if o.Verb != VerbReplace {
 		o.Old = ""
 	}
@@ -168,7 +170,8 @@ func (n *Node) addLearner(o Order) Outcome {
 	if o.Verb == VerbAddLearner {
 		return n.proposeOrder(m)
 	}
-	m.Joining, m.Replaces = name, o.Old
+	m.Joining = name
+	m.Replaces = o.Old
 	return n.proposeOrderIfViable(o, m, Change{Removed: o.Old, Added: *m.Find(name)})
 }
 
@@ -331,7 +334,8 @@ func (n *Node) listedLater(name string) bool {
 // filesAgree reports whether these nodes have lately told the list of voters that this node's file
 // has. It asks them again, since any of them may restart with another file.
 func (n *Node) filesAgree(seats SeatSet) bool {
-	agree, own := true, n.voterHash()
+	agree := true
+	own := n.voterHash()
 	for seat := range Seat(len(n.cfg.Seats)) {
 		if f := n.learner.peers[seat].file; seats.Has(seat) && seat != n.cfg.Self {
 			agree = agree && f.voters == own && f.heardAt != 0 && n.now <= f.heardAt.Add(n.cfg.LeasePeriod/2)
@@ -344,8 +348,10 @@ func (n *Node) filesAgree(seats SeatSet) bool {
 // proposeListed makes a node of the file the learner that gets a vote, unless an order to add it would
 // be refused.
 func (n *Node) proposeListed(s SeatConfig) bool {
-	m, added := n.members.Membership, Member{Name: s.Name, Datacentre: s.Datacentre, Witness: s.Witness, Address: s.Address}
-	m.Learners, m.Joining = withMember(m.Learners, added), s.Name
+	m := n.members.Membership
+	added := Member{Name: s.Name, Datacentre: s.Datacentre, Witness: s.Witness, Address: s.Address}
+	m.Learners = withMember(m.Learners, added)
+	m.Joining = s.Name
 	up := n.answering(n.now.Add(-n.cfg.LeasePeriod/2), 0)
 	if !n.mayProposeMembers() || m.whyCannotAdd(added, "") != "" || n.whyUnviable(Change{Added: added}, up) != "" {
 		return false

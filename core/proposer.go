@@ -132,14 +132,18 @@ func (n *Node) proposeControl(v Value) {
 // proposed again, then the barrier.
 func (n *Node) becomeMaster() {
 	reported := n.election.bestEntries(n.learner.commit)
-	n.proposer.role, n.proposer.master = RoleMaster, n.cfg.Self
+	n.proposer.role = RoleMaster
+	n.proposer.master = n.cfg.Self
 	n.proposer.first = n.learner.commit + 1
 	n.proposer.barrier = n.learner.commit + Instance(len(reported)) + 1
 	n.proposer.backlog = append(reported, Entry{Value: BarrierValue(n.proposer.ballot)})
-	n.proposer.pace, n.proposer.admissions = pace{}, admissions{since: n.now, freezeAt: n.now, due: true}
-	n.proposer.progress, n.proposer.handOver = make([]progress, len(n.cfg.Seats)), handOver{}
+	n.proposer.pace = pace{}
+	n.proposer.admissions = admissions{since: n.now, freezeAt: n.now, due: true}
+	n.proposer.progress = make([]progress, len(n.cfg.Seats))
+	n.proposer.handOver = handOver{}
 	n.election.readiness = readiness{readySince: Never, failedBallots: n.election.readiness.failedBallots}
-	n.proposer.commitNoticeAt, n.digests.freezes = Never, 0
+	n.proposer.commitNoticeAt = Never
+	n.digests.freezes = 0
 	n.lease.begin(n.now, n.stallTimeout())
 	n.trace(Event{Action: ActMaster, Ballot: n.proposer.ballot, Instance: n.proposer.barrier, Quorum: n.election.granted})
 	n.election.clear() // its promises hold values, for which a master has no more use
@@ -289,11 +293,16 @@ func (n *Node) leaveBallot() {
 	if n.proposer.master == n.cfg.Self {
 		n.proposer.master = NoSeat
 	}
-	n.proposer.inFlight, n.proposer.backlog = n.proposer.inFlight[:0], nil
-	n.proposer.first, n.proposer.barrier, n.proposer.commitNoticeAt = 0, 0, Never
-	n.proposer.bump, n.proposer.admissions = ballotBump{}, admissions{}
+	n.proposer.inFlight = n.proposer.inFlight[:0]
+	n.proposer.backlog = nil
+	n.proposer.first = 0
+	n.proposer.barrier = 0
+	n.proposer.commitNoticeAt = Never
+	n.proposer.bump = ballotBump{}
+	n.proposer.admissions = admissions{}
 	n.endHandOver("this node stopped leading before it could hand over")
-	n.proposer.progress, n.proposer.handOver = nil, handOver{}
+	n.proposer.progress = nil
+	n.proposer.handOver = handOver{}
 	n.failWaitingWaivers()
 	n.lease.revoke()
 	n.election.clear()

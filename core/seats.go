@@ -63,7 +63,8 @@ func (n *Node) meet(name string) Seat {
 // has been silent for longest; among equals, the last.
 func (n *Node) freeSeat() Seat {
 	if len(n.cfg.Seats) < MaxSeats {
-		n.cfg.Seats, n.learner.peers = append(n.cfg.Seats, SeatConfig{}), append(n.learner.peers, peer{})
+		n.cfg.Seats = append(n.cfg.Seats, SeatConfig{})
+		n.learner.peers = append(n.learner.peers, peer{})
 		if n.proposer.role == RoleMaster {
 			n.proposer.progress = append(n.proposer.progress, progress{})
 		}
@@ -82,10 +83,14 @@ func (n *Node) freeSeat() Seat {
 // seatMembers acts on the membership that the setting has, or else the genesis: every member
 // gets a seat, and the quorums are counted anew.
 func (n *Node) seatMembers() {
-	if n.members.Membership = n.locality.setting.Members; n.members.Instance == 0 {
+	n.members.Membership = n.locality.setting.Members
+	if n.members.Instance == 0 {
 		n.members.Membership = n.identity.genesis.Membership()
 	}
-	n.identity.member, n.identity.voters, n.identity.otherVoters, n.members.witnesses = 0, 0, nil, 0
+	n.identity.member = 0
+	n.identity.voters = 0
+	n.identity.otherVoters = nil
+	n.members.witnesses = 0
 	for seat := range n.learner.peers {
 		n.learner.peers[seat].voter = nil
 	}

@@ -119,7 +119,8 @@ func (s Setting) Raised(i Instance, version byte) Setting {
 	}
 	s = s.reaching(i)
 	if version > s.Version {
-		s.Version, s.Since = version, i
+		s.Version = version
+		s.Since = i
 	}
 	return s
 }
@@ -178,12 +179,14 @@ func (w Waiver) String() string {
 // behind each name says "provisional", and one at the end that a membership follows.
 func EncodeSetting(dst []byte, s Setting) []byte {
 	version := s.encoding()
-	if dst = append(dst, version); version > 1 {
+	dst = append(dst, version)
+	if version > 1 {
 		dst = appendUint64(append(dst, s.Version), uint64(s.Since))
 	}
 	dst = append(appendUint64(dst, uint64(s.Instance)), byte(len(s.Waived)))
 	for _, dc := range s.Waived {
-		if dst = appendString(dst, dc); version > 2 {
+		dst = appendString(dst, dc)
+		if version > 2 {
 			dst = appendBool(dst, slices.Contains(s.Provisional, dc))
 		}
 	}
@@ -228,7 +231,8 @@ func DecodeSetting(b []byte) (Setting, error) {
 	s.Instance = d.instance()
 	for range d.U8() {
 		dc := d.Text()
-		if s.Waived = append(s.Waived, dc); version > 2 && d.Bool() {
+		s.Waived = append(s.Waived, dc)
+		if version > 2 && d.Bool() {
 			s.Provisional = append(s.Provisional, dc)
 		}
 	}

@@ -51,7 +51,8 @@ func (n *Node) withdraw() {
 func (n *Node) onRebuild() {
 	n.withdraw()
 	n.forgetDigests()
-	n.learner.rebuilding, n.learner.applied = true, 0
+	n.learner.rebuilding = true
+	n.learner.applied = 0
 	n.learner.fetchDeadline = n.now
 }
 
@@ -64,7 +65,8 @@ func (n *Node) onInstalled(in Installed) {
 	if in.Through < n.learner.applied {
 		assertf("snapshot of instance %d under applied %d", in.Through, n.learner.applied)
 	}
-	n.learner.installing, n.learner.rebuilding = false, false
+	n.learner.installing = false
+	n.learner.rebuilding = false
 	n.learner.applied = in.Through
 	n.forgetDigests()
 	n.failCarried() // apply will never see, and so never answer, what the snapshot covers

@@ -82,10 +82,13 @@ func (r Role) String() string { return roleNames[r] }
 // Restarted tells, for a node that has not stepped yet, what its TLog gave back.
 func (n *Node) Restarted() []Event {
 	e := Event{Promised: n.acceptor.promised, Commit: n.learner.commit, Role: n.proposer.role, Period: n.lease.longestPeriod}
-	e.Action, e.Round = ActRestart, uint64(n.lease.longestPeriod) // 0: never granted
+	// 0: never granted
+	e.Action = ActRestart
+	e.Round = uint64(n.lease.longestPeriod)
 	events := []Event{e}
 	events[0].Instance = n.locality.setting.Members.Epoch // a store that has outlived its log has one too
-	e.Round, e.Period = 0, 0
+	e.Round = 0
+	e.Period = 0
 	for k, h := range n.acceptor.accepted {
 		e.Action, e.Ballot, e.Instance, e.ValueHash = ActHeld, h.ballot, n.acceptor.commit+Instance(k)+1, h.value.Hash()
 		events = append(events, e)
@@ -96,7 +99,9 @@ func (n *Node) Restarted() []Event {
 // trace adds an event with the node's state after the action. Values are hashed
 // by the caller only when tracing is wanted.
 func (n *Node) trace(e Event) {
-	e.Promised, e.Commit, e.Role = n.acceptor.promised, n.learner.commit, n.proposer.role
+	e.Promised = n.acceptor.promised
+	e.Commit = n.learner.commit
+	e.Role = n.proposer.role
 	n.effects.Trace = append(n.effects.Trace, e)
 }
 

@@ -76,7 +76,8 @@ func (n *Node) checkVersion(accepted []Entry) error {
 	v, since := n.Version()
 	for _, e := range accepted {
 		if needs := e.Value.Needs(); needs > v {
-			v, since = needs, e.Instance
+			v = needs
+			since = e.Instance
 		}
 	}
 	if v > n.cfg.speaks() {

@@ -20,14 +20,16 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 	}
 	mutable := &s.txn.mutable
 	mutable.base = s.base.acquire()
-	mutable.writtenEntries, mutable.writtenBytes = 0, 0
+	mutable.writtenEntries = 0
+	mutable.writtenBytes = 0
 	results, updates := s.execute(i, v, wanted)
 	if s.revised != nil {
 		s.endRevisedInstance(v)
 	}
 	mutable.base.release()
 	mutable.base = nil
-	if s.applyErr = s.failure(i); s.applyErr != nil {
+	s.applyErr = s.failure(i)
+	if s.applyErr != nil {
 		for _, r := range results {
 			core.ReleaseResult(r)
 		}
@@ -62,7 +64,8 @@ func (s *Store) failure(i core.Instance) error {
 // freezeIfMemtableFull freezes between two freeze points if the mutable memtable has reached its
 // share of them (Options.MemtablesPerPoint), as it does on a node with little memory.
 func (s *Store) freezeIfMemtableFull() {
-	c, n := &s.counters, s.opts.MemtablesPerPoint
+	c := &s.counters
+	n := s.opts.MemtablesPerPoint
 	full := c.memtableEntries*n >= s.opts.CheckpointEntries || c.memtableBytes*n >= s.opts.CheckpointBytes
 	if b := s.base.p.Load(); n > 1 && full && b.root != nil && b.immutable == nil {
 		s.freeze(false)
@@ -126,10 +129,13 @@ func (s *Store) countWrites(v core.Value, updates int) {
 	if updates == 0 {
 		return
 	}
-	entries, bytes := uint64(max(updates, s.txn.mutable.writtenEntries)), uint64(max(len(v), s.txn.mutable.writtenBytes))
+	entries := uint64(max(updates, s.txn.mutable.writtenEntries))
+	bytes := uint64(max(len(v), s.txn.mutable.writtenBytes))
 	c := &s.counters
-	c.entries, c.bytes = c.entries+entries, c.bytes+bytes
-	c.memtableEntries, c.memtableBytes = c.memtableEntries+entries, c.memtableBytes+bytes
+	c.entries += entries
+	c.bytes += bytes
+	c.memtableEntries += entries
+	c.memtableBytes += bytes
 }
 
 // chainDigestEvery is how many instances lie between two digests of the apply chain,
@@ -159,7 +165,8 @@ func (s *Store) isFreezePoint(v core.Value) bool {
 // writing the immutable memtable skips the freeze, but restarts the counters too, so that its
 // next freeze point is that of all other nodes.
 func (s *Store) onFreezePoint() {
-	s.counters.entries, s.counters.bytes = 0, 0
+	s.counters.entries = 0
+	s.counters.bytes = 0
 	s.recordChainDigest()
 	if b := s.base.p.Load(); b.root != nil && b.immutable == nil {
 		s.freeze(true)
@@ -176,7 +183,9 @@ func (s *Store) freeze(point bool) {
 		imm.revised = &immutableMemtable{memtable: s.revised.mutable.memtable}
 		s.revised.mutable.reset()
 	}
-	s.counters.memtableEntries, s.counters.memtableBytes, s.counters.entriesAtSpaceCheck = 0, 0, 0
+	s.counters.memtableEntries = 0
+	s.counters.memtableBytes = 0
+	s.counters.entriesAtSpaceCheck = 0
 	for {
 		b := s.base.p.Load()
 		if s.base.p.CompareAndSwap(b, &base{immutable: imm, root: b.root, file: b.file}) {
@@ -192,7 +201,8 @@ const spaceCheckEvery = 1024
 // more: freed pages can be reused only two checkpoints later. A delete needs space too, a page
 // at worst, so without this the deletes that should relieve a full disk could never be written.
 func (s *Store) freezeIfSpaceLow() {
-	b, c := s.base.p.Load(), &s.counters
+	b := s.base.p.Load()
+	c := &s.counters
 	if b.root == nil || c.memtableEntries < c.entriesAtSpaceCheck+spaceCheckEvery {
 		return
 	}

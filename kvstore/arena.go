@@ -22,7 +22,8 @@ func (a *arena) store(value []byte) entry {
 	if a.blockSize == 0 || a.blockSize-a.used < len(value) {
 		a.blockSize = max(len(value), min(max(2*a.blockSize, minBlockBytes), maxBlockBytes))
 		a.values = append(a.values, make([]byte, a.blockSize))
-		a.block, a.used = len(a.values)-1, 0
+		a.block = len(a.values) - 1
+		a.used = 0
 	}
 	e := entryPresent | entry(len(value))<<lengthShift | entry(a.used)<<offsetShift | entry(a.block)<<blockShift
 	a.used += copy(a.values[a.block][a.used:], value)

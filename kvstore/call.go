@@ -31,7 +31,8 @@ type calls struct {
 }
 
 func (c *calls) beginInstance(v core.Value) {
-	c.checked, c.missing = v.Kind() != core.KindBatch && v.Kind() != core.KindBatch2, nil
+	c.checked = v.Kind() != core.KindBatch && v.Kind() != core.KindBatch2
+	c.missing = nil
 }
 
 // beginUpdate renews the bound. All calls of a sequence share it.

@@ -66,7 +66,8 @@ func (e *edits) Next() (tree.Edit, bool) {
 	if !e.more {
 		return tree.Edit{}, false
 	}
-	key, c := e.iter.Key(), e.iter.Value()
+	key := e.iter.Key()
+	c := e.iter.Value()
 	e.more = e.iter.Next()
 	return tree.Edit{Key: key, Value: e.values.of(c), Deleted: c.deleted()}, true
 }
@@ -144,7 +145,8 @@ func (s *Store) beginCheckpoint(log bool) {
 	switch {
 	case imm != nil && log:
 		m := imm.meta
-		m.incarnation, m.contentDigests = o.incarnation, o.contentDigests
+		m.incarnation = o.incarnation
+		m.contentDigests = o.contentDigests
 		state := tree.Meta{Applied: imm.applied, State: m.encode(), Extra: imm.policy.Encode()}
 		o.running = &checkpoint{tree: imm.beginCheckpoint(o.file.tree, state), immutable: imm}
 	case o.file.tree.Stats().Upkeep:
@@ -154,7 +156,8 @@ func (s *Store) beginCheckpoint(log bool) {
 
 // beginCheckpoint starts the checkpoint of both maps.
 func (m *immutableMemtable) beginCheckpoint(t *tree.Tree, state tree.Meta) *tree.Checkpoint {
-	if state.TwoTrees = m.revised != nil; state.TwoTrees {
+	state.TwoTrees = m.revised != nil
+	if state.TwoTrees {
 		return t.BeginBoth(state, changes{&m.memtable}, changes{&m.revised.memtable})
 	}
 	return t.Begin(state, changes{&m.memtable})
@@ -261,6 +264,7 @@ func (s *Store) Installed() bool { return s.owner.file != nil && s.owner.file.tr
 // Digests implements core.StateMachine.
 func (s *Store) Digests() []core.Digest {
 	digests := append(s.chainDigests, s.owner.unreportedDigests...)
-	s.chainDigests, s.owner.unreportedDigests = nil, nil
+	s.chainDigests = nil
+	s.owner.unreportedDigests = nil
 	return digests
 }

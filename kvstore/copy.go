@@ -29,7 +29,8 @@ func (c Copy) Build(e core.Export) error {
 	if err != nil {
 		return err
 	}
-	if m.meta.incarnation = c.Owner; c.Owner.IsZero() {
+	m.meta.incarnation = c.Owner
+	if c.Owner.IsZero() {
 		m.policy = nil
 	}
 	b, err := tree.Build(c.Disk, c.Path)

@@ -164,7 +164,8 @@ func (c *cursor) skipInvisibleCached() {
 
 // peekKey returns the key that comes next, visible or not.
 func (c *cursor) peekKey() (key string, some bool) {
-	switch c.current = c.nearest(); {
+	c.current = c.nearest()
+	switch {
 	case c.current < 0:
 		return "", false
 	case c.current < c.memtableCount:
@@ -246,7 +247,8 @@ func (c *cursor) hidden(input int) (prefix string, hidden bool) {
 		} else {
 			key = string(c.tree.key)
 		}
-		if prefix, hidden = l.covering(key); hidden {
+		prefix, hidden = l.covering(key)
+		if hidden {
 			return prefix, true
 		}
 	}
@@ -285,7 +287,8 @@ func (c *cursor) skipShadowed(input int, key string) {
 }
 
 func (t *memtableCursor) load(ok bool) {
-	if t.ok = ok; ok {
+	t.ok = ok
+	if ok {
 		t.key, t.entry = t.iter.Key(), t.iter.Value()
 	}
 }
@@ -323,7 +326,8 @@ type treeCursor struct {
 }
 
 func (t *treeCursor) load(ok bool) {
-	if t.ok = ok; ok {
+	t.ok = ok
+	if ok {
 		t.key = t.c.Key()
 	}
 }
@@ -376,7 +380,8 @@ func walkKeys(c *cursor, inside func(key string) bool, limit int, fn func(key st
 		if !inside(key) || !fn(key) {
 			break
 		}
-		if limit--; limit != 0 {
+		limit--
+		if limit != 0 {
 			c.next()
 		}
 	}
@@ -416,7 +421,8 @@ type visitor struct {
 func readingVisitor(fn func(key string, value []byte), failed *error) visitor {
 	return visitor{fn: func(key string, stored tree.Value) bool {
 		value, err := stored.Read()
-		if *failed = err; err == nil {
+		*failed = err
+		if err == nil {
 			fn(key, value)
 		}
 		return err == nil

@@ -21,7 +21,8 @@ func (s *emptyRanges) end(key string) (end tree.Bound, inside bool) {
 		return end, false
 	}
 	s.ends.Descend(key, func(_ string, e tree.Bound) bool {
-		end, inside = e, !e.Some || key < e.Key
+		end = e
+		inside = !e.Some || key < e.Key
 		return false
 	})
 	return end, inside
@@ -41,7 +42,8 @@ func (s *emptyRanges) add(from string, to tree.Bound) {
 		if to.Some && key > to.Key {
 			return false
 		}
-		if inside = append(inside, key); to.Some && (!e.Some || e.Key > to.Key) {
+		inside = append(inside, key)
+		if to.Some && (!e.Some || e.Key > to.Key) {
 			to = e
 		}
 		return true
@@ -59,15 +61,19 @@ func (s *emptyRanges) splitAt(key string) {
 		return
 	}
 	var from string
-	end, inside := tree.Bound{}, false
+	end := tree.Bound{}
+	inside := false
 	s.ends.Descend(key, func(k string, e tree.Bound) bool {
-		from, end, inside = k, e, !e.Some || key < e.Key
+		from = k
+		end = e
+		inside = !e.Some || key < e.Key
 		return false
 	})
 	if !inside {
 		return
 	}
-	if s.ends.Delete(from); from < key {
+	s.ends.Delete(from)
+	if from < key {
 		s.ends.Set(from, tree.Bound{Key: key, Some: true})
 	}
 	if after := key + "\x00"; !end.Some || after < end.Key {

@@ -100,12 +100,15 @@ func decodeManifest(b []byte) (manifest, error) {
 	if metaEnd > len(body) {
 		return manifest{}, fmt.Errorf("%w: meta state cut short", errManifest)
 	}
-	first, rest := readTotals(body[9:]), body[metaEnd:]
+	first := readTotals(body[9:])
+	rest := body[metaEnd:]
 	m := manifest{applied: core.Instance(le.Uint64(body[1:])), keys: first.Keys, sum: first.Sum}
 	if b[0] == twoTreesManifest && len(rest) >= totalsBytes {
-		m.second, rest = new(readTotals(rest)), rest[totalsBytes:]
+		m.second = new(readTotals(rest))
+		rest = rest[totalsBytes:]
 	}
-	if m.policy = append([]byte(nil), rest...); b[0] != m.version() {
+	m.policy = append([]byte(nil), rest...)
+	if b[0] != m.version() {
 		return manifest{}, fmt.Errorf("%w: version %d with a policy of %d bytes", errManifest, b[0], len(m.policy))
 	}
 	_, err := auth.Decode(m.policy)
@@ -233,7 +236,8 @@ func eachEntry(b []byte, fn func(key string, value []byte) error) error {
 		if len(rest) < entryHeader {
 			return fmt.Errorf("%w: entry cut short", errChunk)
 		}
-		keyLen, valueLen := uint64(le.Uint32(rest)), uint64(le.Uint32(rest[4:]))
+		keyLen := uint64(le.Uint32(rest))
+		valueLen := uint64(le.Uint32(rest[4:]))
 		rest = rest[entryHeader:]
 		if keyLen+valueLen > uint64(len(rest)) {
 			return fmt.Errorf("%w: entry cut short", errChunk)
@@ -255,7 +259,8 @@ func checkChunk(b []byte, last string, some bool) error {
 		if some && key <= last {
 			return fmt.Errorf("%w: key %.40q comes after %.40q", errChunk, key, last)
 		}
-		last, some = key, true
+		last = key
+		some = true
 		return nil
 	})
 }

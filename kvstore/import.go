@@ -67,7 +67,8 @@ func checkTag(key string, _ []byte) error {
 }
 
 func (i *snapshotImport) addEntry(key string, value []byte) error {
-	i.lastKey, i.begun = key, true
+	i.lastKey = key
+	i.begun = true
 	if i.manifest.second == nil {
 		return i.builder.Add(key, value)
 	}
@@ -83,7 +84,8 @@ func (i *snapshotImport) addEntry(key string, value []byte) error {
 func (i *snapshotImport) Finish() error {
 	m := tree.Meta{Applied: i.manifest.applied, Installed: true, State: i.manifest.meta.encode(), Extra: i.manifest.policy}
 	var second tree.Totals
-	if m.TwoTrees = i.manifest.second != nil; m.TwoTrees {
+	m.TwoTrees = i.manifest.second != nil
+	if m.TwoTrees {
 		second = *i.manifest.second
 	}
 	if err := i.builder.FinishBoth(m, tree.Totals{Keys: i.manifest.keys, Sum: i.manifest.sum}, second); err != nil {

@@ -63,7 +63,8 @@ func (m *memtable) maxTouchedPages() int { return m.entries.Len() + 2*m.cleared.
 // original copies one path.
 func (m *memtable) clone() memtable {
 	s := *m
-	s.entries, s.cleared = m.entries.Clone(), prefixMap{}
+	s.entries = m.entries.Clone()
+	s.cleared = prefixMap{}
 	if m.cleared.Len() > 0 {
 		s.cleared = *m.cleared.Copy()
 	}
@@ -93,7 +94,9 @@ func (m *memtable) adjustCounts(e entry, by int) {
 	switch {
 	case e == 0:
 	case e.deleted():
-		m.keyDelta, m.shadowing, m.tombstones = m.keyDelta-by, m.shadowing+by, m.tombstones+by
+		m.keyDelta -= by
+		m.shadowing += by
+		m.tombstones += by
 	case e.unresolved():
 		m.unresolved += by
 	case e.shadows():
@@ -196,7 +199,10 @@ func (m *memtable) clear(prefix string, keys int, below lookup) (int, error) {
 		m.cleared.Set(prefix, prefixTombstone{hiddenKeys: keys})
 	}
 	m.entries.Remove(prefix, t.entries)
-	m.keyDelta, m.shadowing, m.tombstones, m.unresolved = m.keyDelta-left-t.resolvedNetKeys(), m.shadowing-t.shadowing, m.tombstones-t.tombstones, m.unresolved-t.unresolved
+	m.keyDelta = m.keyDelta - left - t.resolvedNetKeys()
+	m.shadowing -= t.shadowing
+	m.tombstones -= t.tombstones
+	m.unresolved -= t.unresolved
 	return left + t.netKeys(), nil
 }
 

@@ -28,7 +28,11 @@ func newMutableMemtable(changes *changefeed.Recorder) mutableMemtable {
 
 // reset begins an empty memtable. It reuses no memory: the old memtable lives on as the
 // immutable one.
-func (m *mutableMemtable) reset() { m.memtable, m.published, m.arena = newMemtable(), nil, arena{} }
+func (m *mutableMemtable) reset() {
+	m.memtable = newMemtable()
+	m.published = nil
+	m.arena = arena{}
+}
 
 // fail records a failed read of the base. Apply returns the first such error.
 func (m *mutableMemtable) fail(err error) {
@@ -140,7 +144,8 @@ func (m *mutableMemtable) remove(key string) (visible bool) {
 	if !here || before.unresolved() {
 		below = m.hasBelow(key)
 	}
-	if visible = here && !before.deleted() || !here && below; !visible {
+	visible = here && !before.deleted() || !here && below
+	if !visible {
 		return false
 	}
 	m.published = nil

@@ -42,7 +42,8 @@ func (v *View) QueryInMemory(q command.Query, maxBytes int) (a command.Answer, o
 	switch q := q.(type) {
 	case command.Get:
 		stored, found, err := v.memtable.findWith((*tree.Root).FindCached, v.base, q.Key)
-		if a.Value, _ = stored.Read(); !found { // it can't fail: the value is in memory
+		a.Value, _ = stored.Read()
+		if !found { // it can't fail: the value is in memory
 			a = command.Refused(command.CodeNotFound, command.NotFoundText)
 		}
 		return a, err == nil && len(a.Value) <= maxBytes
@@ -166,14 +167,16 @@ func (v *View) options(keys []string, reserve func(int) bool) (options []command
 	if !reserve(listItemOverhead * len(keys)) {
 		return nil, -1, nil
 	}
-	options, missing = make([]command.Option, len(keys)), -1
+	options = make([]command.Option, len(keys))
+	missing = -1
 	var large deferredValues
 	for i, key := range keys {
 		stored, found, err := v.find(key)
 		if err != nil || !reserve(stored.Len()) {
 			return nil, -1, v.countFailure(err)
 		}
-		if options[i].Some = found; found {
+		options[i].Some = found
+		if found {
 			options[i].Bytes = large.bytes(i, &stored)
 		} else {
 			missing = i

@@ -36,7 +36,8 @@ type mapReader struct {
 // succeeded records the first failed read, and reports whether there has been none.
 func (r *mapReader) succeeded(err error) bool {
 	if err != nil && r.err == nil {
-		if r.err = err; r.failedReads != nil {
+		r.err = err
+		if r.failedReads != nil {
 			r.failedReads.Add(1)
 		}
 	}
@@ -127,15 +128,19 @@ type revisedSpace struct {
 
 func newRevisedSpace(k *lessor.Keeper) *revisedSpace {
 	s := &revisedSpace{mutable: newMutableMemtable(nil), keeper: k}
-	s.memtable, s.knownEmpty = &s.mutable.memtable, &s.mutable.knownEmpty
+	s.memtable = &s.mutable.memtable
+	s.knownEmpty = &s.mutable.knownEmpty
 	return s
 }
 
 // use lays the space over the second map of a base, until the instance ends.
 func (s *revisedSpace) use(b *base) *revisedSpace {
 	if !s.used {
-		s.base, s.used = b.second(), true
-		s.mutable.base, s.mutable.writtenEntries, s.mutable.writtenBytes = s.base, 0, 0
+		s.base = b.second()
+		s.used = true
+		s.mutable.base = s.base
+		s.mutable.writtenEntries = 0
+		s.mutable.writtenBytes = 0
 	}
 	return s
 }

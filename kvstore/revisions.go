@@ -193,7 +193,8 @@ func checkSpans(p *auth.Policy, user string, role command.Role, spans []mvcc.Spa
 // revisedResult is what Apply returns for a revised update that was executed.
 func (s *Store) revisedResult(r *mvcc.Result) any {
 	if size := resultBytes(r); size > maxCopiedValue {
-		if s.revised.resultBytes += size; s.revised.resultBytes > maxInstanceResults {
+		s.revised.resultBytes += size
+		if s.revised.resultBytes > maxInstanceResults {
 			return command.Failed(command.CodeUnknownFailure, "the update was executed, but its answer was dropped: too many large ones wait")
 		}
 	}
@@ -213,7 +214,8 @@ func resultBytes(r *mvcc.Result) (n int) {
 // endRevisedInstance notes a barrier, and adds what an instance has done to the second map, its writes and
 // its failure, to the figures of the first. The first map's base must still be retained.
 func (s *Store) endRevisedInstance(v core.Value) {
-	space, plain := s.revised, &s.txn.mutable
+	space := s.revised
+	plain := &s.txn.mutable
 	if b, isBarrier := v.Barrier(); isBarrier {
 		if newest, _ := space.use(plain.base).Get(ballotKey); lessor.BallotBytes(b) > string(newest) {
 			space.Set(ballotKey, []byte(lessor.BallotBytes(b)))
@@ -226,7 +228,10 @@ func (s *Store) endRevisedInstance(v core.Value) {
 	plain.fail(cmp.Or(space.Err(), err))
 	plain.writtenEntries += space.mutable.writtenEntries
 	plain.writtenBytes += space.mutable.writtenBytes
-	space.base, space.mutable.base, space.used, space.resultBytes = nil, nil, false, 0
+	space.base = nil
+	space.mutable.base = nil
+	space.used = false
+	space.resultBytes = 0
 }
 
 // loadRevised begins anew with the second map of a base that has no immutable memtable. It reads all leases.

@@ -36,11 +36,15 @@ func (s *Stats) Bytes() uint64 {
 
 // Stats returns the figures. Owner only, not during Apply.
 func (s *Store) Stats() Stats {
-	b, c, o := s.base.p.Load(), &s.counters, &s.owner
+	b := s.base.p.Load()
+	c := &s.counters
+	o := &s.owner
 	st := Stats{MutableEntries: s.txn.mutable.entries.Len() + entriesIn(s.revisedMemtable()), MutableBytes: c.memtableBytes, SinceFreezePoint: c.entries,
 		FailedReads: s.failedReads.Load(), Checkpoints: o.checkpointsDone, PagesWritten: o.pagesWritten, ContentDigests: o.contentDigests}
-	if st.Revised = s.keeper.Counters(); b.immutable != nil {
-		st.ImmutableEntries, st.ImmutableBytes = b.immutable.entries.Len(), b.immutable.writtenBytes
+	st.Revised = s.keeper.Counters()
+	if b.immutable != nil {
+		st.ImmutableEntries = b.immutable.entries.Len()
+		st.ImmutableBytes = b.immutable.writtenBytes
 		st.ImmutableEntries += entriesIn(b.immutable.revisedMemtable())
 	}
 	if o.file != nil {

@@ -175,8 +175,12 @@ func (s *Store) load(t *tree.Tree) error {
 	}
 	s.policy.Store(policy)
 	o := &s.owner
-	o.file, o.incarnation, o.contentDigests = &file{tree: t}, m.incarnation, m.contentDigests
-	s.applied, s.chain.value, s.applyErr = t.Meta().Applied, m.chain, nil
+	o.file = &file{tree: t}
+	o.incarnation = m.incarnation
+	o.contentDigests = m.contentDigests
+	s.applied = t.Meta().Applied
+	s.chain.value = m.chain
+	s.applyErr = nil
 	s.counters = counters{entries: m.entries, bytes: m.bytes}
 	s.setting.Store(nil)
 	if m.setting != nil {
@@ -247,7 +251,11 @@ const emptyBytes = 16 * tree.PageSize
 func (s *Store) Reset(label string) error {
 	if s.opts.Disk == nil {
 		s.txn.mutable = newMutableMemtable(s.changes)
-		s.applied, s.chain.value, s.counters, s.applyErr, s.chainDigests = 0, Chain{}, counters{}, nil, nil
+		s.applied = 0
+		s.chain.value = Chain{}
+		s.counters = counters{}
+		s.applyErr = nil
+		s.chainDigests = nil
 		s.setting.Store(nil)
 		s.policy.Store(nil)
 		s.changes.Restart(0)

@@ -57,7 +57,8 @@ func (t *txn) run(u command.Update) outcome {
 		return outcome{value: before, some: some}
 	case command.Sequence, command.UserFunction:
 		r := t.atomically(u)
-		value, some := tree.ValueOf(r.Option.Bytes), r.Option.Some
+		value := tree.ValueOf(r.Option.Bytes)
+		some := r.Option.Some
 		r.Option = command.None
 		return outcome{Result: r, value: value, some: some}
 	default:
@@ -73,11 +74,15 @@ func (t *txn) atomically(u command.Update) command.Result {
 	result := t.execute(u)
 	t.atomic = false
 	if result.Code == command.CodeOK {
-		entries, bytes = t.mutable.writtenEntries, t.mutable.writtenBytes // keep the steps' counts; commit must not count them again
+		// keep the steps' counts; commit must not count them again
+		entries = t.mutable.writtenEntries
+		bytes = t.mutable.writtenBytes
 		t.commit()
 	}
-	t.mutable.writtenEntries, t.mutable.writtenBytes = entries, bytes
-	t.writeSet, t.knownEmpty = memtable{}, emptyRanges{}
+	t.mutable.writtenEntries = entries
+	t.mutable.writtenBytes = bytes
+	t.writeSet = memtable{}
+	t.knownEmpty = emptyRanges{}
 	return result
 }
 
@@ -195,7 +200,9 @@ func (t *txn) deletePrefix(prefix string) int {
 // only as many keys as the failure's text can show.
 func (t *txn) assertRange(u command.AssertRange) command.Result {
 	var shown []string
-	same, n, text := true, 0, 0
+	same := true
+	n := 0
+	text := 0
 	t.keysBefore(u.Prefix, func(key string) bool {
 		same = same && n < len(u.Keys) && key == u.Keys[n]
 		n++
@@ -219,11 +226,13 @@ func (t *txn) assertRange(u command.AssertRange) command.Result {
 func (t *txn) keysBefore(prefix string, fn func(key string) bool) {
 	c := newCursor(t.mutable.base, &t.mutable.memtable)
 	c.knownEmpty = &t.mutable.knownEmpty
-	from, passed := "", 0
+	from := ""
+	passed := 0
 	for c.seek(prefix); c.valid() && strings.HasPrefix(c.key(), prefix); {
 		key := c.key()
 		if end, hidden := t.removed(key); hidden {
-			if passed++; passed == 1 {
+			passed++
+			if passed == 1 {
 				from = key
 			}
 			if passed > skipsBeforeCaching {
@@ -247,7 +256,8 @@ func (t *txn) keysBefore(prefix string, fn func(key string) bool) {
 // removed reports whether a DeletePrefix of the running sequence has removed key, and where the
 // removed range ends.
 func (t *txn) removed(key string) (end tree.Bound, removed bool) {
-	if end, removed = t.knownEmpty.end(key); removed {
+	end, removed = t.knownEmpty.end(key)
+	if removed {
 		return end, true
 	}
 	prefix, removed := t.writeSet.covering(key)

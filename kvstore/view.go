@@ -168,12 +168,15 @@ func (v *View) Content() Digest {
 
 // Check reads all entries, and verifies their order and that KeyCount agrees with them.
 func (v *View) Check() error {
-	count, last, wrong := 0, "", ""
+	count := 0
+	last := ""
+	wrong := ""
 	err := v.Ascend(command.Open(), command.Open(), -1, func(key string, _ []byte) {
 		if count > 0 && key <= last && wrong == "" {
 			wrong = fmt.Sprintf("key %q comes after %q", key, last)
 		}
-		count, last = count+1, key
+		count++
+		last = key
 	})
 	if err != nil {
 		return err

@@ -31,7 +31,8 @@ func (r Report) Contradiction() (earlier *Op, later Op) {
 func asOf(ended, unknown []Op, last int) []Op {
 	ops := slices.Clone(ended[:last+1])
 	for _, op := range slices.Concat(ended[last+1:], unknown) {
-		if op.Unknown = true; op.Update != nil && op.Call <= ended[last].Return {
+		op.Unknown = true
+		if op.Update != nil && op.Call <= ended[last].Return {
 			ops = append(ops, op)
 		}
 	}

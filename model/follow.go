@@ -71,7 +71,8 @@ func (f *follower) take(op *Op) {
 	}
 	f.ops = append(f.ops, o)
 	if !op.Unknown {
-		o.instance, o.placed = op.Instance, true
+		o.instance = op.Instance
+		o.placed = true
 		f.at[op.Instance] = append(f.at[op.Instance], o)
 		return
 	}
@@ -149,12 +150,15 @@ func (f *follower) judge(i core.Instance, steps []step) error {
 		if k < 0 {
 			return fmt.Errorf("history: %v was not executed in instance %d with that result: %s", o, i, tell(steps, o.encoded))
 		}
-		steps[k].taken, o.step = true, k+1
+		steps[k].taken = true
+		o.step = k + 1
 	}
 	for k := range steps {
 		if found := f.unknown[steps[k].encoded]; !steps[k].taken && len(found) > 0 {
 			o := likeliest(found)
-			o.instance, o.step, o.placed = i, k+1, len(found) == 1
+			o.instance = i
+			o.step = k + 1
+			o.placed = len(found) == 1
 		}
 	}
 	return nil

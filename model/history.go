@@ -47,7 +47,8 @@ func (o Op) String() string {
 func (o Op) text() string {
 	var asked, got any = o.Update, o.Result
 	if o.Query != nil {
-		asked, got = o.Query, o.Answer
+		asked = o.Query
+		got = o.Answer
 	}
 	if o.Unknown {
 		got = "?"
@@ -152,7 +153,8 @@ func (c Checker) Check(history []Op) Report {
 	parts := partition(ops)
 	r := Report{Verdict: Linearizable, Components: len(parts), Operations: len(ops), checker: c}
 	for _, part := range parts {
-		if c.judge(part, &r); r.Verdict != Linearizable {
+		c.judge(part, &r)
+		if r.Verdict != Linearizable {
 			r.Failed = part
 			return r
 		}

@@ -28,7 +28,8 @@ func (c Checker) judge(part []Op, r *Report) {
 			continue // the same again
 		}
 		r.tried = ops
-		if r.Verdict = c.search(operations(ops)); r.Verdict == Linearizable {
+		r.Verdict = c.search(operations(ops))
+		if r.Verdict == Linearizable {
 			return
 		}
 	}
@@ -38,10 +39,12 @@ func (c Checker) judge(part []Op, r *Report) {
 // from then on no operation fits anywhere, so the search soon ends.
 func (c Checker) bounded() (m porcupine.Model, spent func() bool) {
 	m = c.porcupine()
-	steps, step := 0, m.Step
+	steps := 0
+	step := m.Step
 	spent = func() bool { return c.Steps > 0 && steps > c.Steps }
 	m.Step = func(s, input, output any) (bool, any) {
-		if steps++; spent() {
+		steps++
+		if spent() {
 			return false, s
 		}
 		return step(s, input, output)
@@ -115,7 +118,8 @@ func written(u command.Update) (values []string, blind bool) {
 		blind = true
 		for _, step := range u.Updates {
 			v, b := written(step)
-			values, blind = append(values, v...), blind && b
+			values = append(values, v...)
+			blind = blind && b
 		}
 		return values, blind
 	default:

@@ -122,7 +122,8 @@ func (t *transaction) call(u command.UserFunction) (r command.Result) {
 		if p := recover(); p != nil {
 			r = command.Failed(command.CodeUserFunctionFailure, panicText(p))
 		}
-		if t.callBytes += len(r.Option.Bytes) + len(r.Message); t.callBytes > command.MaxCallBytes {
+		t.callBytes += len(r.Option.Bytes) + len(r.Message)
+		if t.callBytes > command.MaxCallBytes {
 			r = command.Failed(command.CodeBadInput, command.CallTooLarge(u.Name))
 		}
 	}()
@@ -153,7 +154,8 @@ type functionTx struct{ t *transaction }
 
 // count counts one access, and ends a function that has done too much.
 func (f functionTx) count(key string, value []byte) {
-	if f.t.callBytes += command.CallAccessBytes + len(key) + len(value); f.t.callBytes > command.MaxCallBytes {
+	f.t.callBytes += command.CallAccessBytes + len(key) + len(value)
+	if f.t.callBytes > command.MaxCallBytes {
 		panic("too much")
 	}
 }

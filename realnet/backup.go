@@ -69,7 +69,8 @@ func (s *Server) exportStore(cancel <-chan struct{}) (e core.Export, size int64,
 	var bytes int64
 	err = s.onLoop(cancel, func() {
 		file := &s.loop.sample.Load().Store.Tree
-		opened, bytes = s.store.Export(), file.FileBytes-int64(file.FreePages)*tree.PageSize
+		opened = s.store.Export()
+		bytes = file.FileBytes - int64(file.FreePages)*tree.PageSize
 	})
 	if err != nil {
 		return nil, 0, err
@@ -117,7 +118,8 @@ func (c *storeCopy) Read(p []byte) (int, error) {
 		return 0, errSlowBackup
 	}
 	n, err := c.ReadAt(p[:min(int64(len(p)), c.size-c.offset)], c.offset)
-	if c.offset += int64(n); n > 0 {
+	c.offset += int64(n)
+	if n > 0 {
 		return n, nil
 	}
 	if err == nil {
@@ -206,7 +208,8 @@ func (b *backups) begin(cancel <-chan struct{}, wait time.Duration) error {
 func (b *backups) end() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.running--; b.running == 0 {
+	b.running--
+	if b.running == 0 {
 		b.reserve = 0
 	}
 	<-b.slots

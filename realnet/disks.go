@@ -112,7 +112,8 @@ func (c *Config) logDisk() (disk.Disk, error) {
 
 // openStoreDisk is where the store lives, and the lock on its directory.
 func (c *Config) openStoreDisk() (d disk.Disk, lock disk.Unlocker, err error) {
-	if d = c.Disk; d == nil {
+	d = c.Disk
+	if d == nil {
 		if d, err = osdisk.New(c.resolve(c.StoreDir)); err != nil {
 			return nil, nil, fmt.Errorf("realnet: directory of the store: %w", err)
 		}

@@ -44,7 +44,8 @@ func (s *Server) StoreStats() *kvstore.Stats { return &s.loop.sample.Load().Stor
 // this node's file lacks is taken to have the same port number as this node.
 func (s *Server) FrontMembers() (all []backend.Member) {
 	for _, m := range s.admin.Membership().Members {
-		at, port := peer.Node{IPs: m.IPs}, s.cfg.Nodes[s.cfg.self()].EtcdPort
+		at := peer.Node{IPs: m.IPs}
+		port := s.cfg.Nodes[s.cfg.self()].EtcdPort
 		if n := s.cfg.Nodes.Find(m.Name); n != nil {
 			port = n.EtcdPort
 		}

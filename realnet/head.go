@@ -70,7 +70,8 @@ func (s *Server) writeHead(cancel <-chan struct{}, progress func(part float64)) 
 	if err := s.setForeignHeadAside(d); err != nil {
 		return err
 	}
-	copied, began := 0, time.Now()
+	copied := 0
+	began := time.Now()
 	return kvstore.Copy{Disk: d, Path: HeadFile, Owner: s.Status().Incarnation, BeforeChunk: func(bytes int) error {
 		progress(float64(copied) / float64(max(size, 1)))
 		copied += bytes

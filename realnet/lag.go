@@ -34,7 +34,8 @@ type firstGoal struct {
 // reached takes in a status, and reports whether the node has applied the goal as far as it is known.
 func (g *firstGoal) reached(st *replica.Status) bool {
 	if !g.fixed {
-		g.fixed, g.instance = st.Master != "", max(st.HeardCommit, st.ReplayThrough)
+		g.fixed = st.Master != ""
+		g.instance = max(st.HeardCommit, st.ReplayThrough)
 	}
 	return st.Applied >= g.instance
 }
@@ -45,7 +46,9 @@ func (p *lagTracker) observe(now core.Time, st *replica.Status) {
 		return
 	}
 	if !p.known {
-		p.known, p.goal, p.since = true, st.HeardCommit, now
+		p.known = true
+		p.goal = st.HeardCommit
+		p.since = now
 	}
 	took := now.Sub(p.since)
 	if st.Applied < p.goal {
@@ -53,5 +56,6 @@ func (p *lagTracker) observe(now core.Time, st *replica.Status) {
 		return
 	}
 	p.behind = p.behind && took > caughtUpWithin
-	p.goal, p.since = st.HeardCommit, now
+	p.goal = st.HeardCommit
+	p.since = now
 }

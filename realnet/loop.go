@@ -217,7 +217,8 @@ func (l *loop) publishIfDue(now, wake core.Time) core.Time {
 func (l *loop) publish(now core.Time) {
 	st := l.r.Status(now)
 	if st.Cluster != l.directory.Cluster || !slices.Equal(st.Members.Retired, l.directory.Retired) {
-		l.directory.Cluster, l.directory.Retired = st.Cluster, st.Members.Retired
+		l.directory.Cluster = st.Cluster
+		l.directory.Retired = st.Members.Retired
 		l.setDirectory(l.directory)
 	}
 	l.lag.observe(now, &st)

@@ -152,7 +152,8 @@ func (m *mailbox) drain(in *inputs) {
 	stop := m.in.stop
 	*in, m.in = m.in, *in
 	m.in.stop = stop // stopped for good
-	m.callBytes, m.peerBytes = 0, 0
+	m.callBytes = 0
+	m.peerBytes = 0
 	if m.signalled {
 		m.signalled = false
 		select {

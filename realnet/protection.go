@@ -77,7 +77,11 @@ func (p *protection) wrap(ls *listeners) {
 	}
 	t, turns := &p.cfg.TLS, tlslistener.NewTurns()
 	wrap := func(sockets []net.Listener, c tlslistener.Config) {
-		c.Node, c.Files, c.Turns, c.Limits, c.Log = p.cfg.Name, p.files, turns, p.cfg.Limits, p.cfg.Log
+		c.Node = p.cfg.Name
+		c.Files = p.files
+		c.Turns = turns
+		c.Limits = p.cfg.Limits
+		c.Log = p.cfg.Log
 		c.Optional = t.Optional && !c.ClearText
 		p.ports[c.Name] = tlslistener.New(c)
 		for i, l := range sockets {
@@ -178,7 +182,8 @@ func (p *protection) describe(open bool) client.Protection {
 		d.Open = append(d.Open, p.withoutUsers())
 	}
 	if st := p.certificate.Load(); st != nil {
-		d.Certificate, d.Warnings = &st.Certificate, append(d.Warnings, st.problems...)
+		d.Certificate = &st.Certificate
+		d.Warnings = append(d.Warnings, st.problems...)
 	}
 	for _, name := range []string{"client", "messaging", "admin", "etcd"} {
 		if port := p.ports[name]; port != nil && p.cfg.TLS.Optional && (name != "admin" || p.cfg.TLS.Admin) {

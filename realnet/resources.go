@@ -30,7 +30,8 @@ func FitProcess(c *Config) error {
 	limit, from := sys.MemoryLimit("/")
 	limit -= limit / outsideHeap
 	if set := debug.SetMemoryLimit(-1); set < limit { // of the environment
-		limit, from = set, "GOMEMLIMIT"
+		limit = set
+		from = "GOMEMLIMIT"
 	}
 	uses, err := c.fitMemory(limit, from)
 	if err != nil {

@@ -130,7 +130,8 @@ func (s *Server) openStore() (*kvstore.Store, error) {
 	opts := kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: tree.NewCache(s.cfg.StoreCache),
 		Functions: s.cfg.Functions, CheckpointEntries: uint64(s.cfg.CheckpointEntries), CheckpointBytes: uint64(s.cfg.CheckpointBytes),
 		MemtablesPerPoint: uint64(s.cfg.Limits.Scarcity), HistoryBytes: kvstore.DefaultHistoryBytes / s.cfg.Limits.Scarcity}
-	opts.Revisions.Age, opts.Revisions.Bytes = s.cfg.HistoryAge, s.cfg.HistoryBytes
+	opts.Revisions.Age = s.cfg.HistoryAge
+	opts.Revisions.Bytes = s.cfg.HistoryBytes
 	store, err := kvstore.Open(opts)
 	if err != nil {
 		return nil, fmt.Errorf("realnet: store in %s: %w", s.cfg.resolve(s.cfg.StoreDir), err)
@@ -179,7 +180,8 @@ func (s *Server) start(ls *listeners) {
 	s.protection.wrap(ls)
 	s.workers = startWorkers(s.mail.putFinished)
 	s.loop = newLoop(s.replica, s.mail, s.workers, sys.BootClock, s.cfg.logOf(LogPaxos))
-	s.loop.store, s.loop.answer = s.store, deliverAnswers
+	s.loop.store = s.store
+	s.loop.answer = deliverAnswers
 	s.startPeers(ls.peer)
 	s.startServices(ls)
 	about := []any{"node", s.cfg.Name, "cluster", s.cfg.ClusterID, "clients", fmt.Sprint(s.clientAddrs), "peers", fmt.Sprint(s.peerAddrs)}
@@ -203,7 +205,9 @@ func (s *Server) startPeers(listeners []net.Listener) {
 	s.peers = peer.NewTransport(cfg, s.Status().Incarnation, listeners, s.mail.putMessages, s.loop.meet)
 	s.peers.SetDirectory(s.loop.directory)
 	s.peers.Start()
-	s.loop.setVersion, s.loop.setDirectory, s.loop.send = s.peers.SetVersion, s.peers.SetDirectory, s.peers.Send
+	s.loop.setVersion = s.peers.SetVersion
+	s.loop.setDirectory = s.peers.SetDirectory
+	s.loop.send = s.peers.Send
 	if c.OnlyPeer != "" {
 		s.loop.send = s.sendToOnlyPeer
 	}

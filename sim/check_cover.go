@@ -49,7 +49,8 @@ const cutPart = 1 << 20
 
 // coverDue counts a reason to look, and says whether it is one in so many.
 func coverDue(n *cluster.Node) bool {
-	if n.Uncovered++; int64(n.Uncovered) < n.Disk.Used()/coverPart {
+	n.Uncovered++
+	if int64(n.Uncovered) < n.Disk.Used()/coverPart {
 		return false
 	}
 	n.Uncovered = 0
@@ -73,7 +74,8 @@ func covers(n *cluster.Node) *oracle.Violation {
 	if n.SizesToo {
 		rule = sizesToo
 	}
-	n.SizesToo, n.StoreCut = !n.SizesToo, false
+	n.SizesToo = !n.SizesToo
+	n.StoreCut = false
 	d.PowerLoss(rule)
 	return judgeImage(n, d)
 }

@@ -15,7 +15,8 @@ func keepsVotes(n *cluster.Node) *oracle.Violation {
 		return nil
 	}
 	g := n.W.Truth.Ghost
-	log, cover := n.InLog(), n.Cover()
+	log := n.InLog()
+	cover := n.Cover()
 	for i := cover + 1; i <= min(g.Prefix, n.Ledger.Last); i++ {
 		if !log[i] && n.Ledger.HeldChosen(i, g) {
 			return oracle.Violated("chosen-entry-kept", "n%d accepted instance %d, which is chosen, and its disk holds it no more; its checkpoints cover instances through %d only", n.Seat, i, cover)

@@ -34,7 +34,8 @@ func insideDue(n *cluster.Node) bool {
 		return false // a power loss would change nothing: exact-recovery looks at that between jobs
 	}
 	first := !n.Up && n.Disk.Used() <= smallDisk // a start on hardly anything: all that rests on it is to come
-	if n.Unlooked++; int64(n.Unlooked) <= n.Disk.Used()/insidePart && !first {
+	n.Unlooked++
+	if int64(n.Unlooked) <= n.Disk.Used()/insidePart && !first {
 		return false
 	}
 	n.Unlooked = 0
@@ -48,7 +49,8 @@ const smallDisk = 64 << 10
 // insideHolds judges what a power loss would leave at this very operation.
 func insideHolds(n *cluster.Node) *oracle.Violation {
 	n.Looks++
-	rules, pending := insideRules, n.Disk.Pending()
+	rules := insideRules
+	pending := n.Disk.Pending()
 	if n.Disk.Used() > smallDisk {
 		rules = rules[n.Looks%len(rules):][:1]
 	}
@@ -91,13 +93,15 @@ type insideRule func(names int, named bool) bool
 // of returns what a rule makes of the pending operations: k for each that is kept, l for
 // each that is lost.
 func (kept insideRule) of(pending []simdisk.Op) string {
-	left, names := make([]byte, len(pending)), 0
+	left := make([]byte, len(pending))
+	names := 0
 	for i, op := range pending {
 		named := op.Kind != simdisk.OpWrite && op.Kind != simdisk.OpSize
 		if named {
 			names++
 		}
-		if left[i] = 'l'; kept(names, named) {
+		left[i] = 'l'
+		if kept(names, named) {
 			left[i] = 'k'
 		}
 	}

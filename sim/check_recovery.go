@@ -63,7 +63,8 @@ const wholeOpen = 8
 // openImage returns what a start would find in the log on an image of the node's disk.
 func openImage(n *cluster.Node, d *simdisk.Mem, store core.StateMachine) (*tlog.Opened, error) {
 	o := imageOptions(n, store)
-	if n.Images++; n.Images%wholeOpen != 0 {
+	n.Images++
+	if n.Images%wholeOpen != 0 {
 		return tlog.Inspect(d, o)
 	}
 	log, opened, err := tlog.Open(d, o)

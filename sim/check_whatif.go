@@ -45,14 +45,19 @@ func whatIf(n *cluster.Node) *oracle.Violation {
 
 // startAfter judges what a start would make of damaged bytes.
 func startAfter(n *cluster.Node, class config.Fault, at *cluster.Wound, bit func() byte) *oracle.Violation {
-	h, d := n.Judge(at), n.Durable()
+	h := n.Judge(at)
+	d := n.Durable()
 	if h.Hidden || cluster.Rottings[class].Make(d, at, bit) != nil {
 		return nil
 	}
 	was := n.Gap // an excused node stays so
-	n.Hurt, n.Ledger.Hurt, n.Gap = true, true, h.Gap
+	n.Hurt = true
+	n.Ledger.Hurt = true
+	n.Gap = h.Gap
 	v := judgeHurt(n, d)
-	n.Hurt, n.Ledger.Hurt, n.Gap = false, false, was
+	n.Hurt = false
+	n.Ledger.Hurt = false
+	n.Gap = was
 	if v != nil {
 		v = oracle.Violated(v.Check, "after %v at offset %d of %s: %s", class, at.Off, at.Path, v.Text)
 	}

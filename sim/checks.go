@@ -199,7 +199,8 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 		w.Stats.Elections++
 	case core.ActStepDown:
 		if n.Led {
-			n.Led, n.LedUntil = false, w.Now
+			n.Led = false
+			n.LedUntil = w.Now
 		}
 	case core.ActSetting, core.ActSwitch:
 		c.goesBy(n, "from its log")
@@ -207,7 +208,8 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 		w.Stats.Snapshots++
 		if n.Astray {
 			w.Watch.Hit(cluster.MarkMended)
-			n.Mended, n.WrongBelow = w.Now, e.Instance
+			n.Mended = w.Now
+			n.WrongBelow = e.Instance
 		}
 		n.Astray = false
 		n.Installed = e.Instance > 0 // above a snapshot of nothing the log goes on as it is

@@ -42,7 +42,9 @@ func StageOf(w *cluster.World) *Stage {
 // StageOptions are without faults and clients: scenarios bring their own requests.
 func StageOptions(nodes int) config.Options {
 	o := config.Calm()
-	o.Nodes, o.Clients, o.Leases = nodes, 0, 1000
+	o.Nodes = nodes
+	o.Clients = 0
+	o.Leases = 1000
 	return o
 }
 
@@ -160,7 +162,8 @@ func (s *Stage) Read(n *cluster.Node, key string, answered func(*cluster.Request
 }
 
 func (s *Stage) request(n *cluster.Node, r *cluster.Request) *cluster.Request {
-	r.Node, r.Sent = n.Id(), s.Now
+	r.Node = n.Id()
+	r.Sent = s.Now
 	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvRequest, Node: n.Id(), Life: n.Life, Req: r})
 	return r
 }

@@ -57,7 +57,8 @@ func (p *Pipeline[R]) Void(number uint64) bool { return p.limit != 0 && number >
 // Next removes the oldest request if its answer may leave. If last is true, the host closes
 // the connection after that answer.
 func (p *Pipeline[R]) Next() (r R, last, ok bool) {
-	if r, last, ok = p.Peek(); ok {
+	r, last, ok = p.Peek()
+	if ok {
 		p.pending[0] = entry[R]{}
 		p.pending = p.pending[1:]
 		p.answered++

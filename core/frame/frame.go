@@ -119,7 +119,8 @@ func Envelopes(envs []core.Envelope, msgs []byte, from, to core.Seat) ([]core.En
 		if err != nil {
 			return envs, err
 		}
-		env.From, env.To = from, to
+		env.From = from
+		env.To = to
 		envs = append(envs, env)
 		msgs = rest
 	}

@@ -23,7 +23,11 @@ func NewReader(src io.Reader, limit int) *Reader {
 }
 
 // Reset switches to another stream and discards the buffered bytes.
-func (f *Reader) Reset(src io.Reader) { f.src, f.r, f.w = src, 0, 0 }
+func (f *Reader) Reset(src io.Reader) {
+	f.src = src
+	f.r = 0
+	f.w = 0
+}
 
 // Buffered reports whether Next can return without reading: a whole frame, or an invalid header,
 // is buffered.
@@ -69,11 +73,14 @@ func (f *Reader) Discard(interval int, proceed func() bool) error {
 	for left += HeaderSize; ; {
 		n := min(left, f.w-f.r)
 		f.r += n
-		if left -= n; left == 0 {
+		left -= n
+		if left == 0 {
 			return nil
 		}
-		if passed += n; passed >= interval {
-			if passed = 0; !proceed() {
+		passed += n
+		if passed >= interval {
+			passed = 0
+			if !proceed() {
 				return io.ErrUnexpectedEOF
 			}
 		}

@@ -34,7 +34,9 @@ func (a *applier) currentView() View {
 // swapView replaces the view and returns the old one. The caller must publish before it
 // releases the old view, so that the published readState never keeps a dead one.
 func (a *applier) swapView(v View, at core.Instance) (old View) {
-	old, a.view, a.viewInstance = a.view, v, at
+	old = a.view
+	a.view = v
+	a.viewInstance = at
 	return old
 }
 

@@ -43,7 +43,11 @@ type checkpointer struct {
 }
 
 func (c *checkpointer) init(sm StateMachine, now core.Time) {
-	c.nextSliceAt, c.restUntil, c.dirtySince, c.startedAt, c.mayHaveWork = now, now.Add(maxRest), core.Never, core.Never, true
+	c.nextSliceAt = now
+	c.restUntil = now.Add(maxRest)
+	c.dirtySince = core.Never
+	c.startedAt = core.Never
+	c.mayHaveWork = true
 	c.newest, _ = sm.Checkpoints()
 }
 
@@ -96,7 +100,9 @@ func (r *Replica) noteApplied(now core.Time) {
 	r.duties.observeApplied(now)
 	r.evaluateSpace(now)
 	if f := r.sm.Immutable(); f != 0 && f != c.immutable {
-		c.immutable, c.position, c.mayHaveWork = f, r.appended, true
+		c.immutable = f
+		c.position = r.appended
+		c.mayHaveWork = true
 		if c.nextSliceAt == c.restUntil {
 			c.nextSliceAt = now // the rest delays only upkeep, never a checkpoint
 		}
@@ -168,7 +174,8 @@ func (r *Replica) startSlice(now core.Time) {
 		}
 		return
 	}
-	c.busy, c.sliceStartedAt = true, now
+	c.busy = true
+	c.sliceStartedAt = now
 	if c.immutable != 0 && c.startedAt == core.Never {
 		c.startedAt = now
 	}
@@ -208,8 +215,11 @@ func (r *Replica) paceSlices(now core.Time) {
 		c.nextSliceAt = now
 	}
 	if newest, _ := r.sm.Checkpoints(); newest != c.newest || c.immutable != 0 && newest >= c.immutable {
-		c.newest, c.written, c.immutable = newest, true, 0
-		c.restUntil, c.startedAt = now.Add(min(now.Sub(c.startedAt)*restFactor, maxRest)), core.Never
+		c.newest = newest
+		c.written = true
+		c.immutable = 0
+		c.restUntil = now.Add(min(now.Sub(c.startedAt)*restFactor, maxRest))
+		c.startedAt = core.Never
 		r.upkeep.scheduleSoon(now)
 		if r.space.short {
 			r.upkeep.dueAt = now

@@ -47,7 +47,8 @@ func (r *Replica) checkLead(now core.Time) {
 	d := &r.duties
 	leads := now < r.node.LeaseEnd() && r.readable() && !r.quiescing() && !r.cfg.ReadOnly
 	if leads && (!d.leading || d.ballot != r.node.Ballot()) {
-		d.ballot, d.asked = r.node.Ballot(), 0
+		d.ballot = r.node.Ballot()
+		d.asked = 0
 		d.Lead(now, d.ballot)
 	}
 	d.leading = leads
@@ -68,7 +69,8 @@ func (r *Replica) dutiesDue() core.Time {
 
 // proposeDuties proposes the master's own updates, if any are due. Nobody waits for their results.
 func (r *Replica) proposeDuties(now core.Time) {
-	if r.checkLead(now); now < r.dutiesDue() {
+	r.checkLead(now)
+	if now < r.dutiesDue() {
 		return
 	}
 	updates := r.duties.Updates(now)
@@ -77,7 +79,8 @@ func (r *Replica) proposeDuties(now core.Time) {
 	}
 	r.proposals.lastID++
 	id := r.proposals.lastID
-	r.duties.proposalID, r.proposals.byID[id] = id, &proposal{Proposed: core.Proposed{RequestID: id}, proposedAt: now}
+	r.duties.proposalID = id
+	r.proposals.byID[id] = &proposal{Proposed: core.Proposed{RequestID: id}, proposedAt: now}
 	r.step(now, core.Propose{RequestID: id, Value: r.node.Batch(updates)})
 }
 
@@ -91,7 +94,8 @@ func (r *Replica) proposeInTurn(now core.Time) {
 
 // tickDuties answers the questions, and proposes what they need and what else is due.
 func (r *Replica) tickDuties(now core.Time) {
-	if r.checkLead(now); len(r.duties.questions) > 0 {
+	r.checkLead(now)
+	if len(r.duties.questions) > 0 {
 		r.answerQuestions(now)
 	}
 	r.proposeDuties(now)
@@ -135,5 +139,6 @@ func (r *Replica) failQuestions(err error) {
 	for _, q := range r.duties.questions {
 		r.answer(Answer{Tag: q.tag, Err: err})
 	}
-	r.duties.questions, r.duties.asked = nil, 0
+	r.duties.questions = nil
+	r.duties.asked = 0
 }

@@ -43,7 +43,8 @@ func (f *freshness) observe(n *core.Node, applied core.Instance) {
 		return
 	}
 	f.until = max(f.until, f.goalUntil)
-	if f.goal, f.goalUntil = heard, n.MasterUntil(); applied >= heard {
+	f.goal, f.goalUntil = heard, n.MasterUntil()
+	if applied >= heard {
 		f.until = max(f.until, f.goalUntil)
 	}
 }

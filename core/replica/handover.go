@@ -26,7 +26,8 @@ func (r *Replica) Leads() bool { return r.node.Role() == core.RoleMaster }
 func (r *Replica) HandOver(now core.Time, to string, tag any) {
 	seat := core.NoSeat
 	if to != "" {
-		if seat = r.node.SeatOf(to); seat == core.NoSeat {
+		seat = r.node.SeatOf(to)
+		if seat == core.NoSeat {
 			r.answer(Answer{Tag: tag, Err: fmt.Errorf("no node is called %q", to)})
 			return
 		}

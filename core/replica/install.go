@@ -79,9 +79,13 @@ func (r *Replica) onInstall(now core.Time, src core.SnapshotSource) {
 	if in.incoming != nil && src.Instance != 0 && in.incoming.Instance() != src.Instance {
 		r.abortImport()
 	}
-	in.phase, in.source, in.instance, in.tries = installFetching, src.From, src.Instance, 0
+	in.phase = installFetching
+	in.source = src.From
+	in.instance = src.Instance
+	in.tries = 0
 	in.askedForNewest = src.Instance == 0
-	in.sourceSince, in.wastedWait = now, 0
+	in.sourceSince = now
+	in.wastedWait = 0
 	r.step(now, core.Installing{On: true})
 	r.requestChunk(now)
 }
@@ -94,7 +98,8 @@ func (r *Replica) requestChunk(now core.Time) {
 		m.Instance = in.incoming.Instance()
 		m.After, m.Begin = in.incoming.After()
 	}
-	if in.lastRequestAt = now; in.tries == 0 {
+	in.lastRequestAt = now
+	if in.tries == 0 {
 		in.firstRequestAt = now
 	}
 	first := r.firstChunkWait()
@@ -169,7 +174,8 @@ func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
 			r.abandonInstall(now, "the peer has no snapshot that it can read")
 			return
 		}
-		in.instance, in.askedForNewest = 0, true
+		in.instance = 0
+		in.askedForNewest = true
 		r.requestChunk(now)
 		return
 	}
@@ -180,7 +186,10 @@ func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
 	if m.Instance != in.incoming.Instance() || m.Begin != begin || m.After != keySum(after) {
 		return // an answer to an earlier request
 	}
-	in.awaitingChunk, in.busy, in.tries, in.retryAt = false, true, 0, core.Never
+	in.awaitingChunk = false
+	in.busy = true
+	in.tries = 0
+	in.retryAt = core.Never
 	in.expectedWait = 2 * now.Sub(in.firstRequestAt)
 	var err error
 	r.startJob(JobImport, func() { err = in.incoming.Add(m.Bytes) }, func(now core.Time) { r.finishChunk(now, m.Done, err) })
@@ -203,7 +212,8 @@ func (r *Replica) beginImport(now core.Time, m *core.SnapshotChunk) bool {
 		r.abandonInstall(now, err.Error())
 		return false
 	}
-	in.incoming, in.instance = imp, m.Instance
+	in.incoming = imp
+	in.instance = m.Instance
 	return true
 }
 
@@ -227,7 +237,10 @@ func (r *Replica) finishChunk(now core.Time, last bool, err error) {
 // attempt.
 func (r *Replica) abandonInstall(now core.Time, why string) {
 	in := &r.installer
-	in.phase, in.awaitingChunk, in.retryAt, in.lastError = installIdle, false, core.Never, why
+	in.phase = installIdle
+	in.awaitingChunk = false
+	in.retryAt = core.Never
+	in.lastError = why
 	r.step(now, core.Installing{On: false})
 }
 
@@ -277,7 +290,8 @@ func (r *Replica) startInstall(now core.Time) {
 		r.abandonInstall(now, "the log was faster")
 		return
 	}
-	in.phase, in.busy = installFinishing, true
+	in.phase = installFinishing
+	in.busy = true
 	var err error
 	r.startJob(JobImport, func() { err = in.incoming.Finish() }, func(now core.Time) { r.finishInstall(now, err) })
 }
@@ -304,14 +318,20 @@ func (r *Replica) finishInstall(now core.Time, err error) {
 	}
 	through := in.incoming.Instance()
 	in.incoming = nil
-	in.phase, in.retryAt, in.lastError = installIdle, core.Never, ""
+	in.phase = installIdle
+	in.retryAt = core.Never
+	in.lastError = ""
 	in.completed++
 	in.silentSources = 0
-	r.rebuilding, r.resetLabel = false, "" // the snapshot has replaced any diverged store
-	clear(r.upkeep.fed)                    // earlier feeds no longer pin the log
+	// the snapshot has replaced any diverged store
+	r.rebuilding = false
+	r.resetLabel = ""
+	clear(r.upkeep.fed) // earlier feeds no longer pin the log
 	r.applier.applied = through
 	r.failCovered(through)
-	r.checkpointer.immutable, r.checkpointer.written, r.checkpointer.mayHaveWork = 0, true, true
+	r.checkpointer.immutable = 0
+	r.checkpointer.written = true
+	r.checkpointer.mayHaveWork = true
 	r.checkpointer.newest, _ = r.sm.Checkpoints()
 	r.step(now, core.Installed{Through: through, Setting: r.sm.Setting()})
 	in.logBase, in.setting = through, r.sm.Setting()
@@ -337,7 +357,8 @@ func (r *Replica) finishLogInstall(now core.Time, j *tlog.InstallJob) {
 		r.output.Fatal = fmt.Errorf("the log could not begin above the snapshot, so this node stops: %w", err)
 		return
 	}
-	r.space.full, r.installer.logBase = false, 0
+	r.space.full = false
+	r.installer.logBase = 0
 	r.upkeep.scheduleSoon(now)
 	r.syncMarkerAt = now.Add(syncMarkerAfter)
 }

@@ -170,8 +170,11 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r.applier = applier{commit: node.Commit(), applied: sm.Applied()}
 	r.checkpointer.init(sm, now)
 	r.updatePeers()
-	r.upkeep.dueAt, r.space.checkAt = now, now
-	r.installer.retryAt, r.congestedSince, r.leaseReadsSince = core.Never, core.Never, core.Never
+	r.upkeep.dueAt = now
+	r.space.checkAt = now
+	r.installer.retryAt = core.Never
+	r.congestedSince = core.Never
+	r.leaseReadsSince = core.Never
 	r.orders.byID = map[core.RequestID]any{}
 	r.replay = replay{from: sm.Applied(), through: node.Commit()}
 	if opened.Base > sm.Applied()+1 && opened.Restored.Commit > sm.Applied() {

@@ -35,7 +35,8 @@ type queue struct {
 
 // push appends a request, or returns false if the queue refuses it.
 func (q *queue) push(req Request, l *Limits) bool {
-	if q.refusing = q.refusing || len(q.requests) >= l.Updates || q.bytes+len(req.Update) > l.Bytes; q.refusing {
+	q.refusing = q.refusing || len(q.requests) >= l.Updates || q.bytes+len(req.Update) > l.Bytes
+	if q.refusing {
 		return false
 	}
 	q.requests = append(q.requests, req)
@@ -214,7 +215,8 @@ func (r *Replica) failQueue(err error) {
 		r.answer(Answer{Tag: req.Tag, Err: err})
 	}
 	clear(r.queue.requests)
-	r.queue.requests, r.queue.bytes = r.queue.requests[:0], 0
+	r.queue.requests = r.queue.requests[:0]
+	r.queue.bytes = 0
 }
 
 // batch returns how many updates at the head of the queue form the next value, and their size.
@@ -232,7 +234,8 @@ func (q *queue) batch(maxBytes int) (k, bytes int) {
 
 // nextProposal removes the first k updates from the queue and encodes them as one value.
 func (r *Replica) nextProposal(k, bytes int) (*proposal, core.Value) {
-	updates, tags := make([][]byte, k), make([]any, k)
+	updates := make([][]byte, k)
+	tags := make([]any, k)
 	for j, req := range r.queue.requests[:k] {
 		updates[j], tags[j] = req.Update, req.Tag
 	}

@@ -124,7 +124,8 @@ func (r *Replica) Flush(now core.Time) *Output {
 	r.output.Version, r.output.Since = r.node.Version()
 	r.queue.refusing = false // refused requests are answered now
 	out := r.output
-	r.output, r.spareOutput = r.spareOutput, out
+	r.output = r.spareOutput
+	r.spareOutput = out
 	r.output.reset()
 	return out
 }
@@ -150,7 +151,8 @@ func (r *Replica) nextWake() core.Time {
 		r.stopDue(), r.chunkTimeoutDue(), r.leaderlessDue(), r.spaceCheckDue())
 	syncAt, blocked := r.syncDue()
 	failed := r.stopping.failure != nil
-	switch wake = min(wake, r.dutiesDue(), r.questionsDue()); {
+	wake = min(wake, r.dutiesDue(), r.questionsDue())
+	switch {
 	case r.quiescing(), failed && blocked: // a running job, or the successor's heartbeat, wakes the loop
 		return wake
 	case failed: // startJobs leaves the store alone
@@ -165,7 +167,9 @@ func (o *Output) reset() {
 	clear(o.Send)
 	clear(o.Jobs)
 	clear(o.Answers)
-	o.Send, o.Jobs, o.Answers = o.Send[:0], o.Jobs[:0], o.Answers[:0]
+	o.Send = o.Send[:0]
+	o.Jobs = o.Jobs[:0]
+	o.Answers = o.Answers[:0]
 }
 
 // step is the effect loop: one input into the node, its effects into the log,
@@ -195,7 +199,9 @@ func (r *Replica) step(now core.Time, in core.Input) {
 	r.applier.commit = eff.Commit
 	r.nodeWake = eff.Wake
 	r.noteTrace(now, eff.Trace)
-	install, relay, outcomes := eff.Install, eff.Relay, eff.Outcomes
+	install := eff.Install
+	relay := eff.Relay
+	outcomes := eff.Outcomes
 	r.checkVerdict()
 	r.publish()
 	if len(install)+len(relay)+len(outcomes) > 0 {

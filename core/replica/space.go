@@ -39,7 +39,8 @@ type spaceMonitor struct {
 // noteDiskFull records that a write failed for lack of space, and schedules the retry.
 func (r *Replica) noteDiskFull(now core.Time) {
 	r.handOverForSpace(now)
-	r.space.full, r.space.low = true, true
+	r.space.full = true
+	r.space.low = true
 	r.space.retryAt = now.Add(diskFullRetry)
 	r.space.checkAt = now
 }
@@ -48,7 +49,8 @@ func (r *Replica) noteDiskFull(now core.Time) {
 // written since the start.
 func (s *spaceMonitor) noteWritten(now core.Time, bytes, segment int64) {
 	if bytes-s.writtenAtCheck >= segment/2 {
-		s.writtenAtCheck, s.checkAt = bytes, now
+		s.writtenAtCheck = bytes
+		s.checkAt = now
 	}
 }
 
@@ -66,7 +68,8 @@ func (r *Replica) tickSpace(now core.Time) {
 	if now < r.spaceCheckDue() {
 		return
 	}
-	s.busy, s.checkAt = true, now.Add(spaceEvery)
+	s.busy = true
+	s.checkAt = now.Add(spaceEvery)
 	var log, store uint64
 	var err, err2 error
 	run := func() {
@@ -76,7 +79,10 @@ func (r *Replica) tickSpace(now core.Time) {
 	r.startJob(JobUpkeep, run, func(now core.Time) {
 		s.busy = false
 		if err == nil && err2 == nil {
-			s.logFree, s.storeFree, s.known, s.unevaluated = log, store, true, true
+			s.logFree = log
+			s.storeFree = store
+			s.known = true
+			s.unevaluated = true
 		}
 		r.evaluateSpace(now)
 	})
@@ -102,7 +108,8 @@ func (r *Replica) evaluateSpace(now core.Time) {
 	segment := uint64(r.cfg.TLogMaxSize)
 	need := uint64(r.sm.Need()) + segment
 	wanted := need + max((shortSegments-1)*segment, shortBytes)
-	s.short, s.dropRetention = min(s.logFree, s.storeFree) < wanted, s.logFree < wanted
+	s.short = min(s.logFree, s.storeFree) < wanted
+	s.dropRetention = s.logFree < wanted
 	if s.low { // hysteresis
 		segment += segment / 4
 		need += need / 4

@@ -98,7 +98,8 @@ func (r *Replica) Status(now core.Time) Status {
 		s.Master = r.node.NameOf(m)
 	}
 	if left := n.LeaseEnd().Sub(now); left > 0 {
-		s.Serving, s.LeaseLeft = true, left
+		s.Serving = true
+		s.LeaseLeft = left
 	}
 	for _, seat := range n.Voters() {
 		s.Votes = append(s.Votes, VoterStatus{r.node.NameOf(seat), n.VoteOf(seat)})
@@ -122,24 +123,34 @@ func (r *Replica) lastHeard() (all []NodeInstance) {
 
 // stateStatus fills in the fields about store, log and disk.
 func (r *Replica) stateStatus(now core.Time, s *Status) {
-	s.ReplayFrom, s.ReplayThrough = r.replay.from, r.replay.through
+	s.ReplayFrom = r.replay.from
+	s.ReplayThrough = r.replay.through
 	s.Checkpoint, s.OlderCheckpoint = r.sm.Checkpoints()
-	s.Immutable, s.Slices, s.Full = r.checkpointer.immutable, r.checkpointer.slices, r.memoryFull
+	s.Immutable = r.checkpointer.immutable
+	s.Slices = r.checkpointer.slices
+	s.Full = r.memoryFull
 	s.Log, s.LogNeededFrom, s.UpkeepError = r.log.Stats(), r.logNeededFrom(now), r.upkeep.lastError
-	s.DiskFree, s.DiskLow, s.DiskFull = min(r.space.logFree, r.space.storeFree), r.space.low, r.space.full
-	s.Verdict, s.Diverged, s.Rebuilding = r.verdict, r.counts.diverged, r.rebuilding
+	s.DiskFree = min(r.space.logFree, r.space.storeFree)
+	s.DiskLow = r.space.low
+	s.DiskFull = r.space.full
+	s.Verdict = r.verdict
+	s.Diverged = r.counts.diverged
+	s.Rebuilding = r.rebuilding
 	in := &r.installer
 	s.Install = InstallStatus{Running: in.phase != installIdle, Instance: in.instance, Chunks: in.chunks, Done: in.completed, Error: in.lastError}
 	if s.Install.Running {
 		s.Install.From = r.node.NameOf(in.source)
 	}
 	s.Protocol = r.protocolStatus()
-	s.Exports, s.ChunksSent, s.Collapsing = len(r.exports), r.counts.chunks, r.orders.collapse != nil
+	s.Exports = len(r.exports)
+	s.ChunksSent = r.counts.chunks
+	s.Collapsing = r.orders.collapse != nil
 }
 
 // waitingFor says in a sentence why this node can't take part fully.
 func (r *Replica) waitingFor() string {
-	missing, awaited := strings.Join(r.node.Missing(), ", "), strings.Join(r.node.Awaited(), ", ")
+	missing := strings.Join(r.node.Missing(), ", ")
+	awaited := strings.Join(r.node.Awaited(), ", ")
 	switch {
 	case r.verdict == core.VerdictDiverged || r.resetLabel != "":
 		return "its state differs from the others': it is set aside, and a snapshot will replace it"

@@ -42,9 +42,13 @@ func (r *Replica) stopWithError(now core.Time, why error) {
 	switch {
 	case r.stopping.failure != nil: // already stopping for an earlier error
 	case r.node.Role() != core.RoleMaster:
-		r.output.Fatal, r.stopping.failure = why, why // no reader may see a half-applied instance meanwhile
+		// no reader may see a half-applied instance meanwhile
+		r.output.Fatal = why
+		r.stopping.failure = why
 	default:
-		r.stopping.begun, r.stopping.failure, r.stopping.successorDeadline = true, why, core.Never
+		r.stopping.begun = true
+		r.stopping.failure = why
+		r.stopping.successorDeadline = core.Never
 		r.memoryFull = false // nothing will be applied any more
 		r.handOverForStop(now)
 	}

@@ -150,7 +150,9 @@ func (r *Replica) sendSynced() {
 	}
 	clear(r.afterSync[:k])
 	if k == len(r.afterSync) {
-		k, r.afterSync = 0, r.afterSync[:0] // its memory is used again
+		// its memory is used again
+		k = 0
+		r.afterSync = r.afterSync[:0]
 	}
 	r.afterSync = r.afterSync[k:] // resliced, not copied: the list may be very long
 }

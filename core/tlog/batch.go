@@ -94,7 +94,8 @@ func (e *tableEntry) storedForm() (core.RecordKind, core.Ballot) {
 // fromStoredForm is the inverse of storedForm.
 func (e *tableEntry) fromStoredForm() {
 	if e.kind == recordLegacyLost && e.ballot.Member <= core.MemberID(recordLostBatch-recordLegacyLost) {
-		e.kind, e.ballot.Member = recordLegacyLost+core.RecordKind(e.ballot.Member), 0
+		e.kind = recordLegacyLost + core.RecordKind(e.ballot.Member)
+		e.ballot.Member = 0
 	}
 	if e.kind == core.RecordForgotten {
 		e.ballot = core.Ballot{Member: core.MemberID(e.ballot.Round)}
@@ -181,7 +182,8 @@ var errBatch = errors.New("no batch header")
 func decodeBatchHeader(b []byte, salt, segment uint64, offset int64) (*batchHeader, error) {
 	f := newDecoder(b)
 	magic := f.Take(4)
-	crc, length := f.U32(), int64(f.U32())
+	crc := f.U32()
+	length := int64(f.U32())
 	if string(magic) != batchMagic || length < batchFixed || length > maxBatchHeader || length > int64(len(b)) {
 		return nil, errBatch
 	}

@@ -41,7 +41,9 @@ func (c *cache) add(e core.Entry, pos core.Position) {
 		c.reset(e.Instance)
 	case e.Instance < c.base:
 		grown := make([]slot, int(c.base-e.Instance), int(c.base-e.Instance)+c.len())
-		c.slots, c.head, c.base = append(grown, c.slots[c.head:]...), 0, e.Instance
+		c.slots = append(grown, c.slots[c.head:]...)
+		c.head = 0
+		c.base = e.Instance
 	}
 	for c.base+core.Instance(c.len()) <= e.Instance {
 		c.push(slot{})
@@ -85,7 +87,10 @@ func (c *cache) reset(base core.Instance) {
 		c.evict(s)
 	}
 	clear(c.slots)
-	c.slots, c.head, c.base, c.bytes = c.slots[:0], 0, base, 0
+	c.slots = c.slots[:0]
+	c.head = 0
+	c.base = base
+	c.bytes = 0
 }
 
 func (c *cache) evict(s slot) {
@@ -101,7 +106,8 @@ func (c *cache) push(s slot) {
 	if len(c.slots) == cap(c.slots) && c.head > len(c.slots)/2 {
 		n := copy(c.slots, c.slots[c.head:])
 		clear(c.slots[n:])
-		c.slots, c.head = c.slots[:n], 0
+		c.slots = c.slots[:n]
+		c.head = 0
 	}
 	c.slots = append(c.slots, s)
 }

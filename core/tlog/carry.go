@@ -97,9 +97,12 @@ func (c *carrier) writeNotice(e tableEntry) error {
 	}
 	switch addr := (address{c.w.head.number, c.w.end}); r.Kind {
 	case recordLegacyLost:
-		c.trustedFrom, c.damage.trustedFrom, c.damage.forgottenAt = addr, addr, addr
+		c.trustedFrom = addr
+		c.damage.trustedFrom = addr
+		c.damage.forgottenAt = addr
 	case recordLostBatch:
-		c.trustedFrom, c.damage.trustedFrom = addr, addr
+		c.trustedFrom = addr
+		c.damage.trustedFrom = addr
 	case core.RecordForgotten:
 		c.damage.forgottenAt = addr
 	default: // its address is not needed
@@ -120,7 +123,8 @@ func (c *carrier) flush() error {
 	}
 	p, err := c.w.writeBatch(c.recs, c.batchState())
 	c.index.add(p)
-	c.recs, c.bytes = c.recs[:0], 0
+	c.recs = c.recs[:0]
+	c.bytes = 0
 	return err
 }
 

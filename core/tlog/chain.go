@@ -177,7 +177,8 @@ func (c *segmentChain) removeStrays(names []string, newest uint64) (report []str
 			continue
 		}
 		path := join(c.dir, name)
-		ours, err := temp, error(nil)
+		ours := temp
+		err := error(nil)
 		if !temp {
 			ours, err = hasOurMagic(c.d, path)
 		}

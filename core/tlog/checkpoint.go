@@ -108,7 +108,8 @@ func (l *Log) readOnlyLog(chain segmentChain) (*Log, error) {
 	r := &recovery{damage: newDamage(), base: l.base}
 	chain.readOnly = true
 	err := chain.visit(r, &reader.index, l.opts.Checkpoint)
-	reader.damage, reader.segments = r.damage, r.segments
+	reader.damage = r.damage
+	reader.segments = r.segments
 	return reader, err
 }
 

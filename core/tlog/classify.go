@@ -132,7 +132,10 @@ func (w *walker) advance(f region) error {
 	if err := w.classifyBefore(f.head); err != nil {
 		return err
 	}
-	w.pending, w.nextNumber, w.prevCRC, w.garbageOffset = f, f.head.number+1, f.head.crc, 0
+	w.pending = f
+	w.nextNumber = f.head.number + 1
+	w.prevCRC = f.head.crc
+	w.garbageOffset = 0
 	return nil
 }
 

@@ -97,7 +97,8 @@ func (c *compression) openTarget(d disk.Disk, dir string, src disk.File) (disk.F
 // compressSlice compresses the next blocks.
 func (c *compression) compressSlice(src, f disk.File) error {
 	longest := max(c.blockLen(len(c.blocks)), 0) // of those that are left: only the last may be shorter
-	raw, packed := make([]byte, longest), make([]byte, s2.MaxEncodedLen(longest))
+	raw := make([]byte, longest)
+	packed := make([]byte, s2.MaxEncodedLen(longest))
 	for k := 0; k < sliceBlocks && int64(len(c.blocks)) < c.blockCount(c.batchesOffset); k++ {
 		n := len(c.blocks)
 		raw = raw[:c.blockLen(n)]

@@ -80,7 +80,10 @@ func (d *damage) addLostBatch(commit core.Instance, trustedFrom address) {
 	if d.batchLost {
 		commit = min(commit, d.lostAbove)
 	}
-	d.batchLost, d.lostAbove, d.trustedFrom, d.firstMissing = true, commit, trustedFrom, commit+1
+	d.batchLost = true
+	d.lostAbove = commit
+	d.trustedFrom = trustedFrom
+	d.firstMissing = commit + 1
 	clear(d.trusted)
 }
 

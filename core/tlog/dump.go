@@ -173,7 +173,8 @@ func (p *printer) onBatch(s *scanner, f region, bad []int, padding bool) error {
 		state := ""
 		var value core.Value
 		if len(bad) > 0 && bad[0] == i {
-			state, bad = " DAMAGED", bad[1:]
+			state = " DAMAGED"
+			bad = bad[1:]
 		} else if e := &h.table[i]; e.kind == core.RecordAccepted && (e.length <= core.MaxSettingBytes || p.describe != nil) {
 			var err error
 			if value, err = s.body(f, i); err != nil {

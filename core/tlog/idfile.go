@@ -50,7 +50,8 @@ type idFile struct {
 // requireVersion raises minVersion to the version that can read a record.
 func (id *idFile) requireVersion(r *core.Record) {
 	if version, since := r.Needs(); version > max(id.minVersion, 1) {
-		id.minVersion, id.minVersionSince = version, since
+		id.minVersion = version
+		id.minVersionSince = since
 	}
 }
 

@@ -50,8 +50,10 @@ func (x *index) add(p placement) {
 	if ext.end == 0 {
 		*ext = extent{segment: p.segment, salt: p.salt, off: p.off, first: p.number, min: p.min, runningMax: ext.runningMax}
 	}
-	ext.end, ext.last = p.end, p.number
-	ext.min, ext.max = min(ext.min, p.min), max(ext.max, p.max)
+	ext.end = p.end
+	ext.last = p.number
+	ext.min = min(ext.min, p.min)
+	ext.max = max(ext.max, p.max)
 	ext.runningMax = max(ext.runningMax, ext.max)
 }
 

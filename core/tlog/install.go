@@ -60,7 +60,8 @@ func (j *InstallJob) Run() {
 		return
 	}
 	j.releasedReserve = true
-	if j.err = j.w.releaseReserve(); j.err == nil {
+	j.err = j.w.releaseReserve()
+	if j.err == nil {
 		j.err = j.writeSegment()
 	}
 }
@@ -91,7 +92,9 @@ func (j *InstallJob) carry() error {
 	defer files.close()
 	for from := j.oldLog.from; from <= j.last; from += maxReadEntries {
 		r := *j.oldLog
-		r.from, r.through, r.maxBytes = from, j.last, noByteLimit
+		r.from = from
+		r.through = j.last
+		r.maxBytes = noByteLimit
 		err := explainIOError(r.locate(&files))
 		if errors.Is(err, ErrNotHeld) {
 			continue
@@ -155,7 +158,8 @@ func (j *InstallJob) carryEntries(r *ReadJob, files *openFiles) error {
 			if err := j.writeBatch(recs); err != nil {
 				return err
 			}
-			recs, bytes = recs[:0], 0
+			recs = recs[:0]
+			bytes = 0
 		}
 		recs = append(recs, core.Record{Kind: core.RecordAccepted, Instance: loc.entry.instance, Ballot: loc.entry.ballot, Bytes: b})
 		bytes += len(b)
@@ -251,7 +255,10 @@ func (l *Log) FinishInstall(j *InstallJob) error {
 	}
 	l.segments = append(l.segments, segment{number: l.w.head.number, salt: l.w.head.salt, batchesOffset: l.w.batchesOffset,
 		end: l.w.end, bytes: max(l.w.end, l.w.allocated), summary: l.w.summary})
-	l.index, l.damage, l.damageSum, l.endsWithMarker = j.index, j.damage, j.damageSum, true
+	l.index = j.index
+	l.damage = j.damage
+	l.damageSum = j.damageSum
+	l.endsWithMarker = true
 	l.updateRange()
 	return nil
 }

@@ -86,7 +86,8 @@ func (s *segmentScan) onBatch(_ *scanner, f region, _ []int, _ bool) error {
 		}
 	}
 	s.index.add(p)
-	s.commit, s.lastEnd = f.head.state.Commit, address{s.segment, f.end}
+	s.commit = f.head.state.Commit
+	s.lastEnd = address{s.segment, f.end}
 	return nil
 }
 
@@ -137,7 +138,8 @@ func (s *searcher) onBatch(_ *scanner, f region, _ []int, _ bool) error {
 		s.job.consider(location{segment: s.extent.segment, salt: s.extent.salt, off: off, entry: e})
 		off += int64(e.length)
 	}
-	s.commit, s.lastEnd = f.head.state.Commit, address{s.extent.segment, f.end}
+	s.commit = f.head.state.Commit
+	s.lastEnd = address{s.extent.segment, f.end}
 	return nil
 }
 

@@ -119,7 +119,8 @@ func (in *inspection) segment(number uint64, bodies bool) (*SegmentInfo, error) 
 	s := &SegmentInfo{Name: segmentName(number), Number: number, Kind: "tlog", Counts: slices.Contains(in.chain, number)}
 	f, err := openSegmentFile(in.d, in.dir, number)
 	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrNewer) {
-		s.Name, s.Kind = compressedName(number), "tlx"
+		s.Name = compressedName(number)
+		s.Kind = "tlx"
 		s.Damage = append(s.Damage, err.Error())
 		return s, nil
 	}
@@ -132,7 +133,8 @@ func (in *inspection) segment(number uint64, bodies bool) (*SegmentInfo, error) 
 
 // describe fills in what a segment's file holds; next is the header of its successor.
 func (s *SegmentInfo) describe(f *segmentFile, next *segmentHeader, bodies bool) error {
-	s.Name, s.Bytes = f.name, f.bytes
+	s.Name = f.name
+	s.Bytes = f.bytes
 	if f.tlx {
 		s.Kind = "tlx"
 	}
@@ -149,7 +151,9 @@ func (s *SegmentInfo) describe(f *segmentFile, next *segmentHeader, bodies bool)
 	if err != nil {
 		return err
 	}
-	s.Follows, s.Replaces, s.Base = head.prev, head.replaced, max(head.base, 1)
+	s.Follows = head.prev
+	s.Replaces = head.replaced
+	s.Base = max(head.base, 1)
 	s.Damage = append(s.Damage, head.damage...)
 	l := &lister{info: s}
 	if err := walkSegment(pg, head, next, l, bodies); err != nil {
@@ -201,7 +205,9 @@ func (l *lister) onBatch(_ *scanner, f region, bad []int, padding bool) error {
 	if padding {
 		l.damage("batch %d at offset %d: the padding has changed", f.head.number, f.off)
 	}
-	l.empty, l.last, l.table = len(f.head.table) == 0, f.head.number, f.head.table
+	l.empty = len(f.head.table) == 0
+	l.last = f.head.number
+	l.table = f.head.table
 	return nil
 }
 

@@ -66,7 +66,9 @@ func (m *manifest) offset() int64 { return int64(m.serial%2) * baseSlotBytes }
 // decodeManifest reads one page, and reports whether it is an intact copy.
 func decodeManifest(b []byte) (*manifest, bool) {
 	f := newDecoder(b)
-	magic, version, crc := f.Take(8), f.U32(), f.U32()
+	magic := f.Take(8)
+	version := f.U32()
+	crc := f.U32()
 	if len(b) < baseLen || string(magic) != baseMagic || version != baseVersion || crcOf(0, b[16:baseLen]) != crc {
 		return nil, false
 	}

@@ -113,13 +113,19 @@ func (l *Log) finishRecovery(chain *segmentChain, r *recovery, ahead, kept bool)
 	if err != nil {
 		return nil, err
 	}
-	l.damage, l.base, l.first, l.last, l.state = r.damage, r.base, r.first, r.last, restored.HardState
-	l.segments, l.incarnation = r.segments, chain.id.incarnation
+	l.damage = r.damage
+	l.base = r.base
+	l.first = r.first
+	l.last = r.last
+	l.state = restored.HardState
+	l.segments = r.segments
+	l.incarnation = chain.id.incarnation
 	if err := l.repairSetting(chain, r, checkpoint); err != nil {
 		return nil, err
 	}
 	restored.Setting = r.setting
-	if l.startDamage = r.damage.describe(max(r.base-1, checkpoint)); len(l.startDamage) > 0 {
+	l.startDamage = r.damage.describe(max(r.base-1, checkpoint))
+	if len(l.startDamage) > 0 {
 		r.reportf("%s: this node votes again when it has learned what was chosen", strings.Join(l.startDamage, ", "))
 	}
 	return &Opened{Incarnation: chain.id.incarnation, Restored: restored, First: r.first, Last: r.last, Base: r.base,
@@ -141,7 +147,8 @@ func (l *Log) startWriting(chain *segmentChain, r *recovery, names []string) err
 			return err
 		}
 		r.reportf("the disk is full: gave up the reserve to go on")
-		l.index, l.damage = index, damage
+		l.index = index
+		l.damage = damage
 		l.w = l.newWriter(chain, r)
 		l.damageSum = r.olderDamageSum
 		err = l.replaceNewest(chain, l.state)
@@ -256,7 +263,10 @@ func (l *Log) replaceNewest(chain *segmentChain, state core.HardState) error {
 	h := segmentHeader{firstBatch: 1, state: state}
 	newest := chain.newest()
 	if newest != nil {
-		h.prev, h.prevLast, h.replaced, h.firstBatch = newest.head.prev, newest.head.prevLast, newest.head.number, newest.head.firstBatch
+		h.prev = newest.head.prev
+		h.prevLast = newest.head.prevLast
+		h.replaced = newest.head.number
+		h.firstBatch = newest.head.firstBatch
 		h.prevTable = newest.head.prevTable
 		h.prevSummary = newest.head.prevSummary
 		if n := len(l.segments); n > 1 { // a header of version 1 has no summary
@@ -282,7 +292,8 @@ func (l *Log) replaceNewest(chain *segmentChain, state core.HardState) error {
 			return err
 		}
 		l.damageSum = c.newDamageSum
-		if carried = l.w.nextNumber - 1; carried >= h.firstBatch || l.w.state != state {
+		carried = l.w.nextNumber - 1
+		if carried >= h.firstBatch || l.w.state != state {
 			// A sync marker. It also carries the state of the old segment's last batch.
 			if _, err := l.w.writeBatch(nil, state); err != nil {
 				return err

@@ -65,7 +65,8 @@ func (q *queue) peek(recs []core.Record, prevCommit core.Instance, maxBytes int)
 	for prefix.appends < len(q.appends) && q.appends[prefix.appends].count <= prefix.partial {
 		a := &q.appends[prefix.appends]
 		prefix.partial -= a.count
-		state, completes = a.state, a.pos
+		state = a.state
+		completes = a.pos
 		prefix.appends++
 	}
 	if prefix.partial > 0 {

@@ -186,7 +186,8 @@ func (j *ReadJob) queuedReplacement(i core.Instance, loc location) (newest *core
 	highest := loc.entry.ballot
 	for k := range j.queued {
 		if e := &j.queued[k]; e.Instance == i && !e.Ballot.Less(highest) {
-			newest, highest = e, e.Ballot
+			newest = e
+			highest = e.Ballot
 		}
 	}
 	return newest
@@ -199,7 +200,8 @@ func (j *ReadJob) locate(files *openFiles) error {
 		extents = append(extents, j.tail) // copies: the capacity is the length
 	}
 	first := sort.Search(len(extents), func(k int) bool { return extents[k].runningMax >= j.from })
-	through, span := core.Instance(0), int64(0)
+	through := core.Instance(0)
+	span := int64(0)
 	var candidates []extent
 	for _, ext := range extents[first:] {
 		if ext.max < j.from || ext.min > j.from+maxReadEntries || through != 0 && span >= int64(j.maxBytes) && ext.min > through {

@@ -82,7 +82,8 @@ func (r *recovery) extendRange(from, through core.Instance) {
 		return
 	}
 	r.last = max(r.last, through)
-	if from = max(from, r.base); r.first == 0 || from < r.first {
+	from = max(from, r.base)
+	if r.first == 0 || from < r.first {
 		r.first = from
 	}
 }
@@ -230,7 +231,8 @@ func (r *recovery) reconcile(checkpoint core.Instance, installed bool) (ahead bo
 	r.reportf("a snapshot of instance %d took the place of what is below", checkpoint)
 	r.base = checkpoint + 1
 	if r.last < r.base {
-		r.first, r.last = 0, 0
+		r.first = 0
+		r.last = 0
 	} else {
 		r.first = max(r.first, r.base)
 	}
@@ -264,13 +266,15 @@ func (r *recovery) finish(checkpoint core.Instance) (core.Restored, error) {
 
 // applySetting applies an intact setting, which makes up for any lost before it.
 func (r *recovery) applySetting(b []byte) {
-	r.setting, r.settingLost = laterSetting(r.setting, b), false
+	r.setting = laterSetting(r.setting, b)
+	r.settingLost = false
 }
 
 // loseSetting records that a setting may be lost behind a batch with this commit index.
 func (r *recovery) loseSetting(commit core.Instance) {
 	if !r.settingLost {
-		r.settingLost, r.settingThrough = true, max(commit, r.voidThrough)
+		r.settingLost = true
+		r.settingThrough = max(commit, r.voidThrough)
 	}
 }
 

@@ -58,15 +58,19 @@ func (p *pager) bytesAt(off int64, n int) ([]byte, error) {
 func (p *pager) invalidate() { p.w.owner = nil }
 
 func (p *pager) fill(off int64) error {
-	w, size := p.w, int(max(min(windowBytes, p.size), 1))
-	if w.owner = nil; cap(w.buf) < size {
+	w := p.w
+	size := int(max(min(windowBytes, p.size), 1))
+	w.owner = nil
+	if cap(w.buf) < size {
 		w.buf = make([]byte, size)
 	}
 	n, err := p.f.ReadAt(w.buf[:size], off)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
-	w.owner, w.start, w.buf = p, off, w.buf[:n]
+	w.owner = p
+	w.start = off
+	w.buf = w.buf[:n]
 	return nil
 }
 
@@ -170,7 +174,8 @@ func (s *scanner) checksum(off, n int64) (uint32, error) {
 			return ^crc, nil // the file ends too early
 		}
 		crc = crcOf(crc, b)
-		off, n = off+int64(len(b)), n-int64(len(b))
+		off += int64(len(b))
+		n -= int64(len(b))
 	}
 	return crc, nil
 }

@@ -332,7 +332,8 @@ func compressedName(number uint64) string { return fmt.Sprintf("%03d.tlx", numbe
 func segmentNumber(name string) (number uint64, tlx, ok bool) {
 	digits, tlx := strings.CutSuffix(name, ".tlx")
 	if !tlx {
-		if digits, ok = strings.CutSuffix(name, ".tlog"); !ok {
+		digits, ok = strings.CutSuffix(name, ".tlog")
+		if !ok {
 			return 0, false, false
 		}
 	}

@@ -29,7 +29,9 @@ func (l *Log) addBatch(p placement) {
 		l.segments = append(l.segments, segment{number: p.segment, salt: p.salt, batchesOffset: l.w.batchesOffset})
 	}
 	s := l.newest()
-	s.end, s.summary, s.bytes = p.end, l.w.summary, max(p.end, l.w.allocated)
+	s.end = p.end
+	s.summary = l.w.summary
+	s.bytes = max(p.end, l.w.allocated)
 	l.index.add(p)
 }
 

@@ -89,7 +89,9 @@ func (l *Log) freeSpace(chain *segmentChain, names []string) error {
 	if _, err := chain.removeStrays(names, chain.id.newest); err != nil {
 		return err
 	}
-	l.space.hasReserve, l.space.hasAhead, l.space.full = false, false, true
+	l.space.hasReserve = false
+	l.space.hasAhead = false
+	l.space.full = true
 	for _, name := range []string{segmentName(chain.id.newest + 1), aheadName, reserveName} {
 		err := l.d.Remove(join(l.opts.Dir, name))
 		if err != nil && !errors.Is(err, disk.ErrNotExist) {
@@ -151,7 +153,8 @@ const leaveSegments = 4
 func (l *Log) nextZeros(j *UpkeepJob) bool {
 	u := &l.upkeep
 	if u.zeros == nil {
-		slice, leave := l.opts.stepBytes(sliceBytes), (leaveSegments-1)*l.opts.TLogMaxSize
+		slice := l.opts.stepBytes(sliceBytes)
+		leave := (leaveSegments - 1) * l.opts.TLogMaxSize
 		switch {
 		case l.opts.Reserve > 0 && !l.space.hasReserve:
 			if l.hasSpace(l.opts.Reserve + leave) {
@@ -166,7 +169,8 @@ func (l *Log) nextZeros(j *UpkeepJob) bool {
 	if u.zeros == nil {
 		return false
 	}
-	j.kind, j.zeros = UpkeepAhead, u.zeros
+	j.kind = UpkeepAhead
+	j.zeros = u.zeros
 	if u.zeros.name == reserveName {
 		j.kind = UpkeepReserve
 	}
@@ -186,7 +190,8 @@ func (l *Log) aheadBytes() int64 {
 func (l *Log) finishZeros(kind UpkeepKind) {
 	l.upkeep.zeros = nil
 	if kind == UpkeepReserve {
-		l.space.hasReserve, l.space.full = true, false
+		l.space.hasReserve = true
+		l.space.full = false
 	} else {
 		l.space.hasAhead = true
 	}

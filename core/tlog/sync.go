@@ -34,7 +34,8 @@ func (j *SyncJob) Run() {
 		return
 	}
 	j.releasedReserve = true
-	if j.err = j.w.releaseReserve(); j.err == nil {
+	j.err = j.w.releaseReserve()
+	if j.err == nil {
 		j.placement, j.err = j.w.writeAndSync(j.recs, j.state)
 	}
 }
@@ -74,7 +75,8 @@ func (l *Log) NextSyncMarker() *SyncJob {
 
 func (l *Log) prepareSync(j SyncJob) {
 	l.lendWriter()
-	j.w, j.hasReserve = l.w, l.space.hasReserve
+	j.w = l.w
+	j.hasReserve = l.space.hasReserve
 	l.job = j
 }
 
@@ -140,8 +142,10 @@ func (l *Log) applyNotices(j *SyncJob) {
 
 // reclaimWriter takes the writer back from a job.
 func (l *Log) reclaimWriter() {
-	l.writerLent, l.headerHasForgotten = false, l.w.head.forgotten.present
+	l.writerLent = false
+	l.headerHasForgotten = l.w.head.forgotten.present
 	if l.w.usedAhead {
-		l.space.hasAhead, l.w.usedAhead = false, false
+		l.space.hasAhead = false
+		l.w.usedAhead = false
 	}
 }

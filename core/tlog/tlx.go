@@ -129,7 +129,9 @@ func checkCompressedHead(b []byte, which byte) (h *compressedHead, packed []byte
 	}
 	head := newCompressedHead(version, f.U64(), int64(f.U64()))
 	h = &head
-	headerLen, inFile, n := int64(f.U32()), int(f.U32()), int64(f.U32())
+	headerLen := int64(f.U32())
+	inFile := int(f.U32())
+	n := int64(f.U32())
 	size = padded(int64(length))
 	if headerLen > maxRawHeader || h.rawBytes < headerLen || h.rawBytes > maxBlocks*blockBytes || n != h.blockCount(headerLen) || n*8 > int64(len(f.Rest)) {
 		return nil, nil, 0, fmt.Errorf("%w: %d frames for %d bytes behind %d", errSegment, n, h.rawBytes, headerLen)
@@ -236,7 +238,8 @@ func (c *compressedReader) ReadAt(p []byte, off int64) (int, error) {
 			from = from[off:]
 		}
 		m := copy(p[n:], from)
-		n, off = n+m, off+int64(m)
+		n += m
+		off += int64(m)
 	}
 	if n < len(p) {
 		return n, io.EOF
@@ -302,7 +305,9 @@ type segmentFile struct {
 func (o *segmentFile) suspend() {
 	o.file.suspend()
 	if c, ok := o.segmentReader.(*compressedReader); ok {
-		c.loadedBlock, c.buf, c.packed = -1, nil, nil
+		c.loadedBlock = -1
+		c.buf = nil
+		c.packed = nil
 	}
 }
 

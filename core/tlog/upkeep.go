@@ -114,11 +114,13 @@ func (l *Log) nextRemove(j *UpkeepJob, keep core.Instance, retain Retention) boo
 	if !l.segments[0].superseded && !l.removable(keep, retain) {
 		return false
 	}
-	s, base := &l.segments[0], l.base
+	s := &l.segments[0]
+	base := l.base
 	if !s.superseded {
 		base = max(base, s.max+1)
 	}
-	j.kind, j.number = UpkeepRemove, s.number
+	j.kind = UpkeepRemove
+	j.number = s.number
 	j.manifest = manifest{incarnation: l.incarnation, serial: l.upkeep.serial + 1, oldest: l.segments[1].number, base: base}
 	return true
 }
@@ -128,7 +130,8 @@ func (l *Log) removable(keep core.Instance, retain Retention) bool {
 	if len(l.segments) < 2 || !l.unneeded(0, keep) || len(l.segments)-1 < retain.Segments {
 		return false
 	}
-	bytes, entries := int64(0), uint64(0)
+	bytes := int64(0)
+	entries := uint64(0)
 	for i := range l.segments[1:] {
 		if s := &l.segments[1+i]; s.max < keep {
 			bytes += min(s.end, s.bytes)
@@ -187,7 +190,8 @@ func (l *Log) nextCompress(j *UpkeepJob, keep core.Instance) bool {
 	if u.compress == nil {
 		return false
 	}
-	j.kind, j.compress = UpkeepCompress, u.compress
+	j.kind = UpkeepCompress
+	j.compress = u.compress
 	return true
 }
 
@@ -206,7 +210,8 @@ func (j *UpkeepJob) Run() {
 		j.err = removeAll(j.d, j.dir, compressedTemp, reserveTemp, aheadTemp)
 	case UpkeepRemove:
 		j.done = true
-		if j.err = writeManifest(j.d, j.dir, &j.manifest); j.err == nil {
+		j.err = writeManifest(j.d, j.dir, &j.manifest)
+		if j.err == nil {
 			j.err = removeAll(j.d, j.dir, segmentName(j.number), compressedName(j.number))
 		}
 	case UpkeepReserve, UpkeepAhead:
@@ -248,7 +253,8 @@ func (l *Log) FinishUpkeep(j *UpkeepJob) (done UpkeepReport, err error) {
 	case j.kind == UpkeepClear:
 		u.removeTemps = false
 	default:
-		done.Done, done.Total = j.zeros.written, j.zeros.size
+		done.Done = j.zeros.written
+		done.Total = j.zeros.size
 		if j.done {
 			l.finishZeros(j.kind)
 		}
@@ -272,7 +278,10 @@ func (l *Log) finishRemove(done *UpkeepReport, j *UpkeepJob) {
 	u := &l.upkeep
 	u.serial = j.manifest.serial
 	if u.compress != nil && u.compress.number == s.number {
-		u.compress, u.zeros, u.removeTemps = nil, nil, true // a part of it is in a half-made file
+		// a part of it is in a half-made file
+		u.compress = nil
+		u.zeros = nil
+		u.removeTemps = true
 	}
 	l.segments = slices.Clone(l.segments[1:])
 	if !s.superseded {
@@ -284,7 +293,8 @@ func (l *Log) finishRemove(done *UpkeepReport, j *UpkeepJob) {
 // finishCompress records that a job has compressed a slice of a segment.
 func (l *Log) finishCompress(done *UpkeepReport, j *UpkeepJob) {
 	c := j.compress
-	done.Segment, done.Total = c.number, c.rawBytes
+	done.Segment = c.number
+	done.Total = c.rawBytes
 	done.Done = min(c.rawBytes, int64(len(c.rawHeader))+int64(len(c.blocks))*c.blockBytes)
 	if !j.done {
 		return
@@ -293,14 +303,16 @@ func (l *Log) finishCompress(done *UpkeepReport, j *UpkeepJob) {
 	if i := l.segmentIndex(c.number); i >= 0 {
 		s := &l.segments[i]
 		done.Freed = s.bytes - c.writeOffset
-		s.tlx, s.bytes = true, c.writeOffset
+		s.tlx = true
+		s.bytes = c.writeOffset
 	}
 }
 
 // upkeepFailed abandons the work of a failed job, and decides which upkeep may still run.
 func (l *Log) upkeepFailed(j *UpkeepJob) error {
 	u := &l.upkeep
-	u.compress, u.zeros = nil, nil
+	u.compress = nil
+	u.zeros = nil
 	switch {
 	case isNoSpace(j.err):
 		free, _ := l.d.Free() // where the disk doesn't tell, nothing more is made
@@ -308,7 +320,8 @@ func (l *Log) upkeepFailed(j *UpkeepJob) error {
 		u.needFree = free + uint64(l.opts.TLogMaxSize)
 		return fmt.Errorf("%w: upkeep (%v): %w", ErrNoSpace, j.kind, j.err)
 	case j.kind == UpkeepCompress && !errors.As(j.err, new(syncError)):
-		u.uncompressible, u.removeTemps = append(u.uncompressible, j.compress.number), true
+		u.uncompressible = append(u.uncompressible, j.compress.number)
+		u.removeTemps = true
 	default:
 		u.broken = true
 	}

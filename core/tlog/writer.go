@@ -85,8 +85,10 @@ func (w *writer) writeBatch(recs []core.Record, state core.HardState) (placement
 	w.end += int64(len(w.buf))
 	placed.end = w.end
 	w.nextNumber++
-	w.prevCRC, w.state = h.crc, state
-	w.spareTable, w.table = w.table, h.table
+	w.prevCRC = h.crc
+	w.state = state
+	w.spareTable = w.table
+	w.table = h.table
 	for i := range h.table {
 		w.summary.addRecord(&h.table[i])
 	}
@@ -268,9 +270,15 @@ func (w *writer) beginSegment(h segmentHeader) error {
 	var salt [8]byte
 	w.opts.Rand(salt[:])
 	h.number, h.salt = w.id.newest+1, endian.Uint64(salt[:])
-	h.incarnation, h.cluster, h.node = w.id.incarnation, w.id.cluster, w.id.node
-	h.base, h.oldest = w.base, w.oldest
-	h.genesis, h.adopted, h.setting, h.prevCRC = w.genesis, w.adopted, w.setting, w.prevCRC
+	h.incarnation = w.id.incarnation
+	h.cluster = w.id.cluster
+	h.node = w.id.node
+	h.base = w.base
+	h.oldest = w.oldest
+	h.genesis = w.genesis
+	h.adopted = w.adopted
+	h.setting = w.setting
+	h.prevCRC = w.prevCRC
 	h.hasSummary = true
 	if w.id.minVersion >= forgottenSince {
 		h.forgotten = w.forgotten
@@ -279,12 +287,19 @@ func (w *writer) beginSegment(h segmentHeader) error {
 	if err != nil {
 		return err
 	}
-	w.head, w.file, w.summary, w.dirtyEnd = h, f, summary{}, 0
+	w.head = h
+	w.file = f
+	w.summary = summary{}
+	w.dirtyEnd = 0
 	w.batchesOffset = h.size()
-	w.end, w.allocated = w.batchesOffset, max(w.batchesOffset, allocated)
+	w.end = w.batchesOffset
+	w.allocated = max(w.batchesOffset, allocated)
 	// The header is written last, and its table must not be overwritten until then:
 	// tables are reused.
-	w.nextNumber, w.table, w.spareTable, w.state = h.firstBatch, slices.Clone(h.prevTable), nil, h.state
+	w.nextNumber = h.firstBatch
+	w.table = slices.Clone(h.prevTable)
+	w.spareTable = nil
+	w.state = h.state
 	return nil
 }
 
@@ -293,7 +308,8 @@ func (w *writer) beginSegment(h segmentHeader) error {
 func (w *writer) create(name string) (f disk.File, allocated int64, err error) {
 	path := join(w.opts.Dir, name)
 	if w.hasAhead && !w.usedAhead {
-		w.hasAhead, w.usedAhead = false, true
+		w.hasAhead = false
+		w.usedAhead = true
 		if err = w.d.Rename(join(w.opts.Dir, aheadName), path); err == nil {
 			if f, err = w.d.Open(path); err == nil {
 				allocated, err = f.Size()

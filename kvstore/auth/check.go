@@ -113,7 +113,8 @@ func (c caller) update(u command.Update) (missing string) {
 
 func (c caller) sequence(steps []command.Update) (missing string) {
 	for _, step := range steps {
-		if missing = c.update(step); missing != "" {
+		missing = c.update(step)
+		if missing != "" {
 			break
 		}
 	}
@@ -184,7 +185,8 @@ func (c caller) prefix(role command.Role, prefix string) (missing string) {
 
 func (c caller) readKeys(keys []string) (missing string) {
 	for _, key := range keys {
-		if missing = c.key(command.RoleRead, key); missing != "" {
+		missing = c.key(command.RoleRead, key)
+		if missing != "" {
 			break
 		}
 	}

@@ -48,15 +48,19 @@ func (w *Watcher) nextWithContent(store Store, maxBytes int) (message []byte, mo
 		return nil, false, err
 	}
 	defer view.Release()
-	h, at := store.History(), view.Applied() // taken after the view, the history reaches it
+	// taken after the view, the history reaches it
+	h := store.History()
+	at := view.Applied()
 	if w.lost(h, at) {
-		w.content, w.next = content{phase: contentDue}, position{}
+		w.content = content{phase: contentDue}
+		w.next = position{}
 	}
 	if at < w.told || at > h.Through || w.content.phase == contentSent {
 		return nil, false, nil // the content would go back behind the client's place, or the state is being replaced
 	}
 	if w.content.phase == contentBegun {
-		if message = w.appendChanges(nil, h, at, maxBytes); w.told < at {
+		message = w.appendChanges(nil, h, at, maxBytes)
+		if w.told < at {
 			return message, true, nil
 		}
 	}

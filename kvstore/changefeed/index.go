@@ -54,7 +54,8 @@ func (x *Index) Subscribe(prefix string, wake func()) *Subscription {
 
 // Unsubscribe ends a subscription.
 func (x *Index) Unsubscribe(s *Subscription) {
-	g, last := s.group, len(s.group.members)-1
+	g := s.group
+	last := len(s.group.members) - 1
 	g.members[last].member = s.member
 	g.members[s.member] = g.members[last]
 	g.members = slices.Delete(g.members, last, last+1)
@@ -73,7 +74,8 @@ func (x *Index) Poll(s *Subscription) Progress {
 	if s.first != 0 {
 		p.QuietThrough = s.first - 1
 	}
-	s.polled, s.first = x.through, 0
+	s.polled = x.through
+	s.first = 0
 	return p
 }
 
@@ -83,7 +85,8 @@ func (x *Index) Advance(h *History, published core.Instance) {
 	if through <= after {
 		return
 	}
-	x.through, x.round = through, x.round+1
+	x.through = through
+	x.round++
 	if len(x.groups) == 0 {
 		return
 	}
@@ -111,14 +114,16 @@ func (x *Index) markAbove(key []byte, i core.Instance) {
 		if n == 0 {
 			return
 		}
-		g, common := groups[n-1], 0
+		g := groups[n-1]
+		common := 0
 		for common < min(len(key), len(g.prefix)) && key[common] == g.prefix[common] {
 			common++
 		}
 		if common == len(g.prefix) {
 			x.mark(g, i)
 		}
-		groups, key = groups[:n-1], key[:common]
+		groups = groups[:n-1]
+		key = key[:common]
 	}
 }
 

@@ -46,8 +46,12 @@ func (r *Recorder) History() *History { return r.published.Load() }
 
 // Restart forgets all changes, because the state after applied has not come by applying them.
 func (r *Recorder) Restart(applied core.Instance) {
-	r.base, r.applied = applied, applied
-	r.runs, r.bytes, r.chunk, r.inRuns = nil, 0, nil, 0
+	r.base = applied
+	r.applied = applied
+	r.runs = nil
+	r.bytes = 0
+	r.chunk = nil
+	r.inRuns = 0
 	r.publish()
 }
 
@@ -61,7 +65,8 @@ func (r *Recorder) Note(kind watch.Kind, key string, value []byte) {
 		return
 	case size > cap(r.chunk)-len(r.chunk):
 		r.endRun()
-		r.chunk, r.inRuns = make([]byte, 0, min(max(2*cap(r.chunk), size, minChunkBytes), maxChunkBytes)), 0
+		r.chunk = make([]byte, 0, min(max(2*cap(r.chunk), size, minChunkBytes), maxChunkBytes))
+		r.inRuns = 0
 	}
 	r.chunk = watch.AppendChange(r.chunk, kind, key, value)
 }
@@ -90,7 +95,8 @@ func (r *Recorder) addRun(changes []byte) {
 		return // this instance alone has exceeded the bound
 	}
 	r.runs = append(r.runs, run{r.applied + 1, changes})
-	if r.bytes += runOverhead + len(changes); r.bytes > r.maxBytes {
+	r.bytes += runOverhead + len(changes)
+	if r.bytes > r.maxBytes {
 		r.trim()
 	}
 }

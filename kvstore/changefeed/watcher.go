@@ -81,18 +81,22 @@ func (w *Watcher) appendChanges(b []byte, h *History, through core.Instance, max
 		if len(b) >= maxBytes || scanned >= maxScanBytes {
 			return b
 		}
-		i, whole := runs[0].instance, false
+		i := runs[0].instance
+		whole := false
 		n := firstAbove(runs, i)
 		changes, whole = w.filter(changes[:0], runs[:n], maxBytes-len(b))
 		if len(changes) > 0 || w.next.begun {
 			b = watch.AppendPart(b, watch.Part{Place: w.placeAt(i), More: !whole, Changes: changes})
 		}
 		if !whole {
-			w.told, w.next.begun = i-1, true
+			w.told = i - 1
+			w.next.begun = true
 			return b
 		}
-		runs, scanned = runs[n:], scanned+w.next.passed
-		w.told, w.next = i, position{}
+		runs = runs[n:]
+		scanned += w.next.passed
+		w.told = i
+		w.next = position{}
 	}
 	w.told = max(w.told, min(through, h.Through))
 	return b
@@ -112,8 +116,10 @@ func (w *Watcher) filter(b []byte, runs []run, maxBytes int) (_ []byte, whole bo
 				w.next.sent += room
 				return append(b, change[:room]...), false
 			}
-			b, rest = append(b, change...), rest[size:]
-			w.next.passed, w.next.sent = w.next.passed+size, 0
+			b = append(b, change...)
+			rest = rest[size:]
+			w.next.passed += size
+			w.next.sent = 0
 		}
 	}
 	return b, true

@@ -136,7 +136,8 @@ func joinKeys(keys []string, separator string, maxBytes int) string {
 		if i > 0 {
 			text.WriteString(separator)
 		}
-		if text.WriteString(k[:min(len(k), maxBytes+1)]); text.Len() > maxBytes {
+		text.WriteString(k[:min(len(k), maxBytes+1)])
+		if text.Len() > maxBytes {
 			break
 		}
 	}

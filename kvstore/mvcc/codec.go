@@ -41,7 +41,8 @@ func decode(encoded []byte) (request Request, refusal Error) {
 		return nil, ErrRequestTooLarge
 	}
 	c := codec{data: encoded, reading: true, elements: MaxSteps}
-	if c.request(&request); !c.done() {
+	c.request(&request)
+	if !c.done() {
 		return nil, ErrMalformed
 	}
 	return request, 0
@@ -59,7 +60,8 @@ func EncodeResult(r Result) []byte {
 func DecodeResult(encoded []byte) (r Result, err error) {
 	const smallestElement = 6 // an Entry
 	c := codec{data: encoded, reading: true, elements: int64(len(encoded) / smallestElement)}
-	if c.result(&r); !c.done() {
+	c.result(&r)
+	if !c.done() {
 		return Result{}, ErrMalformed
 	}
 	return r, nil
@@ -75,7 +77,8 @@ func EncodePart(p Part) []byte {
 // decodePart returns the zero Part, which is not well formed, for what EncodePart didn't write.
 func decodePart(encoded []byte) (p Part) {
 	c := codec{data: encoded, reading: true, elements: MaxSteps}
-	if c.part(&p); !c.done() {
+	c.part(&p)
+	if !c.done() {
 		return Part{}
 	}
 	return p
@@ -92,7 +95,10 @@ type codec struct {
 
 func (c *codec) done() bool { return !c.failed && len(c.data) == 0 }
 
-func (c *codec) fail() { c.failed, c.data = true, nil }
+func (c *codec) fail() {
+	c.failed = true
+	c.data = nil
+}
 
 func (c *codec) numbers(fields ...*int64) {
 	for _, field := range fields {
@@ -125,7 +131,8 @@ func (c *codec) flags(fields ...*bool) {
 			bits |= 1 << i
 		}
 	}
-	if small(c, &bits); !c.reading {
+	small(c, &bits)
+	if !c.reading {
 		return
 	}
 	for i, field := range fields {
@@ -138,7 +145,8 @@ func (c *codec) flags(fields ...*bool) {
 
 func text[T string | []byte](c *codec, field *T) {
 	n := int64(len(*field))
-	switch c.numbers(&n); {
+	c.numbers(&n)
+	switch {
 	case !c.reading:
 		c.data = append(c.data, *field...)
 	case n < 0 || n > int64(len(c.data)):
@@ -150,7 +158,8 @@ func text[T string | []byte](c *codec, field *T) {
 
 func list[T any](c *codec, field *[]T, element func(*codec, *T)) {
 	n := int64(len(*field))
-	if c.numbers(&n); c.reading && n != 0 {
+	c.numbers(&n)
+	if c.reading && n != 0 {
 		if n < 0 || n > c.elements || c.depth > MaxOperations {
 			c.fail()
 			return
@@ -197,7 +206,8 @@ func kindOf(request Request) uint8 {
 
 func (c *codec) request(r *Request) {
 	kind := kindOf(*r)
-	switch small(c, &kind); kind {
+	small(c, &kind)
+	switch kind {
 	case kindPut:
 		variant(c, r, c.put)
 	case kindDeleteRange:
@@ -230,7 +240,8 @@ func (c *codec) request(r *Request) {
 // variant writes or reads the fields of a request of type T.
 func variant[T Request](c *codec, r *Request, fields func(*T)) {
 	request, _ := (*r).(T)
-	if fields(&request); c.reading {
+	fields(&request)
+	if c.reading {
 		*r = request
 	}
 }

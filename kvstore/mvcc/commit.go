@@ -29,7 +29,8 @@ func (s *state) writeLeases(space Space) {
 
 func (s *state) writeCurrent(space Space, c *change) {
 	key := c.new.Key
-	if s.counters.Keys += c.addedKeys(); c.new.exists() {
+	s.counters.Keys += c.addedKeys()
+	if c.new.exists() {
 		space.Set(currentPrefix+key, encodeVersion(c.new))
 	} else {
 		space.Delete(currentPrefix + key)
@@ -45,10 +46,13 @@ func (s *state) writeCurrent(space Space, c *change) {
 // writeHistory puts an event and the version that it ends into the same run, so that the
 // previous value lives as long as the event.
 func (s *state) writeHistory(space Space, c *change, place int) {
-	n, key, kind := &s.counters, c.new.Key, byte(eventDelete)
+	n := &s.counters
+	key := c.new.Key
+	kind := byte(eventDelete)
 	add := func(key string, value []byte) {
 		size := int64(len(key) + len(value))
-		n.runBytes, n.HistoryBytes = n.runBytes+size, n.HistoryBytes+size
+		n.runBytes += size
+		n.HistoryBytes += size
 		space.Set(key, value)
 	}
 	if c.old.exists() {

@@ -18,7 +18,8 @@ func Execute(space Space, encoded []byte) Result {
 
 // answer works out the result of a request and what it changes, without writing.
 func (s *state) answer(request Request) (result Result) {
-	if s.refuse(refuseIf(s.counters.Restoring, ErrRestoring)); s.refusal == 0 {
+	s.refuse(refuseIf(s.counters.Restoring, ErrRestoring))
+	if s.refusal == 0 {
 		result = s.perform(request)
 	}
 	if refusal := s.outcome(); refusal != 0 {

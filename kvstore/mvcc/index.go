@@ -59,8 +59,10 @@ func (x *Index) addGroup(span Span) *group {
 		x.groups = map[Span]*group{}
 	}
 	g := &group{span: span}
-	if x.groups[span] = g; span.End != "" {
-		x.ranges, x.stale = slices.Insert(x.ranges, x.search(span), g), true
+	x.groups[span] = g
+	if span.End != "" {
+		x.ranges = slices.Insert(x.ranges, x.search(span), g)
+		x.stale = true
 	}
 	return g
 }
@@ -73,12 +75,15 @@ func (x *Index) Unsubscribe(s *Subscription) {
 	}
 	last := len(g.members) - 1
 	g.members[s.place], g.members[last].place = g.members[last], s.place
-	if g.members, s.group = slices.Delete(g.members, last, last+1), nil; last > 0 {
+	g.members, s.group = slices.Delete(g.members, last, last+1), nil
+	if last > 0 {
 		return
 	}
-	if delete(x.groups, g.span); g.span.End != "" {
+	delete(x.groups, g.span)
+	if g.span.End != "" {
 		k := x.search(g.span)
-		x.ranges, x.stale = slices.Delete(x.ranges, k, k+1), true
+		x.ranges = slices.Delete(x.ranges, k, k+1)
+		x.stale = true
 	}
 }
 
@@ -93,7 +98,8 @@ func (x *Index) Poll(s *Subscription) Quiet {
 	if s.first != 0 {
 		quiet.Through = s.first - 1
 	}
-	s.polled, s.first = x.through, 0
+	s.polled = x.through
+	s.first = 0
 	return quiet
 }
 
@@ -121,7 +127,8 @@ func (x *Index) markEvents(s *state) (through int64) {
 		computeReach(x.ranges)
 		x.stale = false
 	}
-	through, enough := x.through, eventsPerAdvance
+	through = x.through
+	enough := eventsPerAdvance
 	for _, r := range s.runsFrom(through + 1) {
 		through = s.eachEvent(r, through, enough, func(e storedEvent) {
 			enough--
@@ -142,7 +149,8 @@ func computeReach(tree []*group) string {
 	}
 	middle := len(tree) / 2
 	ends := []string{computeReach(tree[:middle]), tree[middle].span.End, computeReach(tree[middle+1:])}
-	if tree[middle].reach = slices.Max(ends); slices.Contains(ends, NoEnd) {
+	tree[middle].reach = slices.Max(ends)
+	if slices.Contains(ends, NoEnd) {
 		tree[middle].reach = NoEnd
 	}
 	return tree[middle].reach

@@ -80,7 +80,8 @@ func keyOfEnded(stored string) string {
 
 // bounds returns where the keys of the span lie in the map, if each is spelled so behind a prefix.
 func (s Span) bounds(prefix string, spell func(string) string) (from, to string) {
-	switch from = prefix + spell(s.Key); s.End {
+	from = prefix + spell(s.Key)
+	switch s.End {
 	case "":
 		return from, prefix + spell(s.Key+"\x00")
 	case NoEnd:

@@ -75,7 +75,8 @@ func (s *state) addToLease(id, keys, bytes int64) {
 	}
 	l, found := s.lease(id)
 	s.expect(found)
-	l.Keys, l.Bytes = l.Keys+keys, l.Bytes+bytes
+	l.Keys += keys
+	l.Bytes += bytes
 	s.refuse(refuseIf(l.Keys > MaxLeaseKeys || l.Bytes > MaxLeaseBytes, ErrLeaseFull))
 	s.leases.Set(id, &l)
 }

@@ -50,10 +50,12 @@ func (s *state) peek(src *source, revision int64) *candidate {
 }
 
 func (s *state) refill(src *source, revision int64) {
-	from, seen := src.lower, 0
+	from := src.lower
+	seen := 0
 	src.lower = src.upper
 	s.ascend(from, src.upper, func(place string, stored []byte) bool {
-		key, early := place[len(currentPrefix):], false
+		key := place[len(currentPrefix):]
+		early := false
 		if src.run != 0 {
 			key, early = keyOfEnded(place), numberAt(place, 1) <= revision
 		}
@@ -62,7 +64,8 @@ func (s *state) refill(src *source, revision int64) {
 			e.Value = nil
 			src.ready = append(src.ready, candidate{e, place})
 		}
-		if seen++; seen < sourceBatch {
+		seen++
+		if seen < sourceBatch {
 			return true
 		}
 		src.lower = max(src.resume(key, early, revision), place+"\x00")

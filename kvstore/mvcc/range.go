@@ -39,7 +39,8 @@ type page struct {
 func (p *page) readPresent() {
 	if !p.query.CountOnly {
 		p.state.scan(p.query.Span, func(e Entry) bool {
-			if p.count++; p.admits(e) {
+			p.count++
+			if p.admits(e) {
 				p.collect(e)
 			}
 			return !p.complete()
@@ -52,7 +53,8 @@ func (p *page) readPresent() {
 
 func (p *page) readPast() {
 	p.state.scanPast(p.query.Span, p.query.Revision, func(c candidate) {
-		if p.count++; p.complete() || !p.admits(c.entry) {
+		p.count++
+		if p.complete() || !p.admits(c.entry) {
 			return
 		}
 		if p.needsValues() {
@@ -102,7 +104,8 @@ func (p *page) trim() {
 		for _, e := range p.entries[limit:] {
 			p.state.reserve(-e.size())
 		}
-		p.entries, p.more = slices.Delete(p.entries, int(limit), len(p.entries)), true
+		p.entries = slices.Delete(p.entries, int(limit), len(p.entries))
+		p.more = true
 	}
 }
 

@@ -25,7 +25,8 @@ const maxRestoredRevision = 1 << 62
 
 // Restore applies an encoded Part, or refuses it and writes nothing. It is deterministic, as Execute is.
 func Restore(space Space, encoded []byte) Result {
-	s, p := open(space, MaxReadBytes, 0), decodePart(encoded)
+	s := open(space, MaxReadBytes, 0)
+	p := decodePart(encoded)
 	s.refuse(refuseIf(!p.wellFormed(), ErrMalformed))
 	id, next := s.lastRestore()
 	repeated := p.ID == id && p.Number < next
@@ -76,7 +77,8 @@ func (s *state) beginRestore(p Part) {
 		s.leases.Set(l.ID, nil)
 		return true
 	})
-	n.Keys, n.Leases = 0, 0
+	n.Keys = 0
+	n.Leases = 0
 	n.Grants = max(n.Grants, p.Revision) // so no new lease gets an ID that a client of the saved key space still has
 }
 
@@ -103,9 +105,15 @@ func (s *state) commitPart(space Space, p Part) {
 		s.writeCurrent(space, c)
 	}
 	s.writeLeases(space)
-	n, revision := &s.counters, max(p.Revision, s.counters.Revision+2)
-	n.Revision, n.Compacted, n.oldest, n.runFirst = revision, revision, revision, revision
-	n.HistoryBytes, n.runBytes, n.Restoring = 0, 0, !p.Last
+	n := &s.counters
+	revision := max(p.Revision, s.counters.Revision+2)
+	n.Revision = revision
+	n.Compacted = revision
+	n.oldest = revision
+	n.runFirst = revision
+	n.HistoryBytes = 0
+	n.runBytes = 0
+	n.Restoring = !p.Last
 	s.writeCounters(space)
 	var c codec
 	c.numbers(&p.ID, new(p.Number+1))
@@ -125,7 +133,8 @@ type Walk func(visit func(key string, value []byte) bool) error
 // Save tells of the revision, then of all leases, then of all keys. It fails with the first error of walk or to,
 // with ErrUnreadable, or with ErrRestoring. A key whose lease the walk has left out is left out too: it would never end.
 func Save(walk Walk, to Saved) error {
-	s, leases := &state{}, map[int64]bool{}
+	s := &state{}
+	leases := map[int64]bool{}
 	err := s.saveUpTo(walk, attachedPrefix, func(key string, stored []byte) error {
 		if l, isLease := LeaseWritten(key, stored); isLease {
 			leases[l.ID] = true
@@ -133,7 +142,8 @@ func Save(walk Walk, to Saved) error {
 		} else if key != countersKey {
 			return nil
 		}
-		if s.parseCounters(stored); s.counters.Restoring {
+		s.parseCounters(stored)
+		if s.counters.Restoring {
 			return ErrRestoring
 		}
 		return to.Revision(s.counters.Revision)

@@ -9,7 +9,8 @@ func (n *Counters) openRun() run { return run{n.runFirst, n.Revision, n.runBytes
 // eachClosedRun visits the closed runs whose last revision is in [from, to).
 func (s *state) eachClosedRun(from, to int64, visit func(run)) {
 	s.ascend(closedPrefix+number(from), closedPrefix+number(to), func(key string, stored []byte) bool {
-		r, c := run{last: numberAt(key, 1)}, codec{data: stored, reading: true}
+		r := run{last: numberAt(key, 1)}
+		c := codec{data: stored, reading: true}
 		c.numbers(&r.first, &r.bytes)
 		s.expect(c.done())
 		visit(r)
@@ -46,13 +47,15 @@ func (s *state) writeRuns(space Space, before Counters) {
 	for _, r := range s.dropped {
 		space.DeletePrefix(runPrefix(r.first))
 		space.Delete(closedPrefix + number(r.last))
-		n.oldest, n.HistoryBytes = r.last+1, n.HistoryBytes-r.bytes
+		n.oldest = r.last + 1
+		n.HistoryBytes -= r.bytes
 	}
 	if n.runBytes >= runBytes || n.Compacted != before.Compacted && n.Compacted >= n.runFirst {
 		var c codec
 		c.numbers(&n.runFirst, &n.runBytes)
 		space.Set(closedPrefix+number(n.Revision), c.data)
-		n.runFirst, n.runBytes = n.Revision+1, 0
+		n.runFirst = n.Revision + 1
+		n.runBytes = 0
 	}
 }
 
@@ -63,7 +66,8 @@ func CompactionFor(r Reader, keepBytes int64) (revision int64, err error) {
 	left := s.counters.HistoryBytes
 	s.eachClosedRun(0, s.counters.Revision, func(r run) {
 		if left > keepBytes {
-			revision, left = r.last+1, left-r.bytes
+			revision = r.last + 1
+			left -= r.bytes
 		}
 	})
 	return revision, s.err()

@@ -96,7 +96,8 @@ func (s *state) revision() int64 { return s.counters.Revision + int64(min(len(s.
 
 // parse reads a stored version. Like all entries that a state gives, its value is valid until the next read.
 func (s *state) parse(key string, stored []byte) Entry {
-	e, c := Entry{Key: key}, codec{data: stored, reading: true}
+	e := Entry{Key: key}
+	c := codec{data: stored, reading: true}
 	c.version(&e)
 	s.expect(c.done() && e.Version > 0)
 	return e
@@ -131,7 +132,8 @@ func (s *state) scanStored(span Span, visit func(Entry) bool) {
 
 // scan visits the entries of a span with the request's own changes.
 func (s *state) scan(span Span, visit func(Entry) bool) {
-	own, going := s.changesIn(span), true
+	own := s.changesIn(span)
+	going := true
 	offer := func(e Entry) { going = going && (!e.exists() || visit(e)) }
 	s.scanStored(span, func(stored Entry) bool {
 		for ; len(own) > 0 && own[0].new.Key < stored.Key; own = own[1:] {

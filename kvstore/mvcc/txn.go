@@ -1,10 +1,12 @@
 package mvcc
 
 func (s *state) txn(t Txn) Result {
-	result, operations := Result{Succeeded: true}, t.Then
+	result := Result{Succeeded: true}
+	operations := t.Then
 	for _, c := range t.If {
 		if !s.holds(c) {
-			result.Succeeded, operations = false, t.Else
+			result.Succeeded = false
+			operations = t.Else
 			break
 		}
 	}
@@ -43,7 +45,8 @@ func (s *state) put(p Put) (result Result) {
 	if p.Lease != 0 {
 		s.needLease(p.Lease)
 	}
-	old, revision := s.load(p.Key, currentPrefix+p.Key).clone(), s.counters.Revision+1
+	old := s.load(p.Key, currentPrefix+p.Key).clone()
+	revision := s.counters.Revision + 1
 	e := Entry{Key: p.Key, Value: p.Value, CreateRevision: old.CreateRevision, ModRevision: revision, Version: old.Version + 1, Lease: p.Lease}
 	if !old.exists() {
 		e.CreateRevision = revision
@@ -68,7 +71,8 @@ func (s *state) deleteRange(d DeleteRange) (result Result) {
 	s.scan(d.Span, func(e Entry) bool { return s.record(e.clone(), Entry{Key: e.Key}) })
 	for _, c := range s.changes[first:] {
 		s.moveBetweenLeases(c.old, c.new)
-		if result.Count++; d.Previous && s.reserve(c.old.size()) {
+		result.Count++
+		if d.Previous && s.reserve(c.old.size()) {
 			result.Entries = append(result.Entries, c.old)
 		}
 	}

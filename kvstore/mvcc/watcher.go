@@ -40,7 +40,8 @@ const eventsPerBatch = 1024
 func (w *Watcher) Next(r Reader, quiet Quiet, maxBytes int) (Batch, error) {
 	s := open(r, unbounded, 0)
 	n := s.counters
-	if w.Cursor = max(w.Cursor, 0); w.begun && w.Cursor >= quiet.After {
+	w.Cursor = max(w.Cursor, 0)
+	if w.begun && w.Cursor >= quiet.After {
 		w.Cursor = max(w.Cursor, quiet.Through)
 	}
 	// One that has begun may read all that is still stored: a compaction right behind a write doesn't end it.
@@ -55,7 +56,8 @@ func (w *Watcher) Next(r Reader, quiet Quiet, maxBytes int) (Batch, error) {
 	if err := s.err(); err != nil {
 		return Batch{}, err
 	}
-	w.Cursor, w.begun = max(w.Cursor, batch.Progress), true
+	w.Cursor = max(w.Cursor, batch.Progress)
+	w.begun = true
 	return batch, nil
 }
 
@@ -111,10 +113,12 @@ func (s *state) eachEvent(r run, cursor int64, enough int, visit func(storedEven
 			through = cursor
 			return false
 		}
-		if s.expect(len(stored) > 1); s.refusal == 0 {
+		s.expect(len(stored) > 1)
+		if s.refusal == 0 {
 			visit(storedEvent{string(stored[1:]), stored[0] == eventDelete, revision})
 		}
-		cursor, enough = revision, enough-1-len(stored)/entryOverhead
+		cursor = revision
+		enough = enough - 1 - len(stored)/entryOverhead
 		return true
 	})
 	return through

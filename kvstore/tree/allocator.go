@@ -175,7 +175,8 @@ func (s *allocator) runFrom(from int, n, below uint32) (uint32, bool) {
 			continue
 		}
 		for p := uint32(w * 64); p < uint32(w*64+64); p++ {
-			if run++; !s.isAvailable(p) {
+			run++
+			if !s.isAvailable(p) {
 				run = 0
 			}
 			if run == n {
@@ -220,7 +221,8 @@ func (s *allocator) runs(limit int) (out []extent, ok bool) {
 				out[k].n += uint32(n)
 				continue
 			}
-			if out = append(out, extent{page, uint32(n)}); len(out) > limit {
+			out = append(out, extent{page, uint32(n)})
+			if len(out) > limit {
 				return nil, false
 			}
 		}
@@ -234,7 +236,8 @@ const maxExtent = 1 << 24
 // clone copies what a checkpoint may change, so that it can be abandoned.
 func (s *allocator) clone() allocator {
 	c := *s
-	c.avail, c.pending = slices.Clone(s.avail), slices.Clone(s.pending)
+	c.avail = slices.Clone(s.avail)
+	c.pending = slices.Clone(s.pending)
 	return c
 }
 

@@ -51,7 +51,8 @@ func runCapacity(pages int) int { return pages*PageSize - runHead }
 func runPages(n int) int { return min((n+runHead+PageSize-1)/PageSize, maxRun) }
 
 func layoutRun(b []byte) string {
-	n, data := pageCount(b), le.Uint32(b[36:])
+	n := pageCount(b)
+	data := le.Uint32(b[36:])
 	if n < 1 || n > maxRun || data == 0 || int64(data) > int64(runCapacity(n)) {
 		return fmt.Sprintf("run of %d pages with %d bytes", n, data)
 	}
@@ -211,7 +212,9 @@ func (b *blobWriter) next(w *writer) error {
 func (b *blobWriter) copyTo(dst []byte, off, n int) {
 	if off < len(b.head) {
 		k := copy(dst[:n], b.head[off:])
-		dst, off, n = dst[k:], off+k, n-k
+		dst = dst[k:]
+		off += k
+		n -= k
 	}
 	copy(dst[:n], b.body[max(off-len(b.head), 0):])
 }

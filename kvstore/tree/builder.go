@@ -31,7 +31,8 @@ func (b *leafBuilder) size() int { return len(b.data) + 2*len(b.cells) }
 
 // add records the cell in data[from:]. The caller updates sum.
 func (b *leafBuilder) add(from int, c leafCell) {
-	c.offset, c.size = from, len(b.data)-from
+	c.offset = from
+	c.size = len(b.data) - from
 	b.cells = append(b.cells, c)
 }
 
@@ -389,7 +390,8 @@ func (b *treeBuilder) continueEntry(key string, value []byte) (bool, error) {
 		if err := b.blob.next(b.w); err != nil || !b.blob.done() {
 			return false, err
 		}
-		if c.blob = true; len(key) > maxInlineKey {
+		c.blob = true
+		if len(key) > maxInlineKey {
 			c.longKey = []byte(key)
 		}
 		l.data = appendLarge(l.data, key, len(value), c.digest, b.blob.ref)

@@ -55,7 +55,8 @@ func (b *Builder) Add(key string, value []byte) error {
 	var digest Digest
 	digest, b.scratch = EntryDigest(b.scratch, key, value)
 	b.totals = Totals{b.totals.Keys + 1, b.totals.Sum.Add(digest)}
-	b.lastKey, b.hasLast = key, true
+	b.lastKey = key
+	b.hasLast = true
 	if b.w.unsynced >= 4*slicePages {
 		return b.w.sync() // in small portions, so that nobody's sync waits for a large one
 	}
@@ -70,8 +71,12 @@ func (b *Builder) TurnToSecond() error {
 	if err := b.endTree(); err != nil {
 		return err
 	}
-	b.inSecond, b.hasLast, b.lastKey, b.builder = true, false, "", treeBuilder{w: &b.w}
-	b.firstTotals, b.totals = b.totals, Totals{}
+	b.inSecond = true
+	b.hasLast = false
+	b.lastKey = ""
+	b.builder = treeBuilder{w: &b.w}
+	b.firstTotals = b.totals
+	b.totals = Totals{}
 	return nil
 }
 
@@ -104,7 +109,8 @@ func (b *Builder) FinishBoth(m Meta, first, second Totals) error {
 	if err := b.endTree(); err != nil {
 		return err
 	}
-	b.meta.Meta, b.meta.ckpt = m, 1
+	b.meta.Meta = m
+	b.meta.ckpt = 1
 	return b.commit(&b.meta)
 }
 

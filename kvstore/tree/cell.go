@@ -62,7 +62,8 @@ func leafCellLen(b []byte) int {
 		if len(b) < largeHead {
 			return -1
 		}
-		keyLen, valueLen := uint64(le.Uint32(b[3:])), uint64(le.Uint32(b[7:]))
+		keyLen := uint64(le.Uint32(b[3:]))
+		valueLen := uint64(le.Uint32(b[7:]))
 		long := b[0] == formLong
 		if inline > maxInlineKey || keyLen+valueLen > maxEntry || !getBlobRef(b[27:]).valid() ||
 			long && (inline != maxInlineKey || keyLen <= maxInlineKey) || !long && (keyLen != uint64(inline) || valueLen == 0) {
@@ -98,9 +99,11 @@ func appendInline(b []byte, key string, value []byte) []byte {
 
 // appendLarge appends the cell of an entry with a blob.
 func appendLarge(b []byte, key string, valueLen int, digest Digest, blob blobRef) []byte {
-	form, inline := byte(formValue), key
+	form := byte(formValue)
+	inline := key
 	if len(key) > maxInlineKey {
-		form, inline = formLong, key[:maxInlineKey]
+		form = formLong
+		inline = key[:maxInlineKey]
 	}
 	b = append(b, form)
 	b = le.AppendUint16(b, uint16(len(inline)))

@@ -73,7 +73,8 @@ func Check(d disk.Disk, path string, progress func(done, total uint64)) (Report,
 	c.seen = make([]uint64, c.m.pages/64+1)
 	c.claim(extent{0, firstPage}, "a meta page")
 	c.state()
-	c.report.Meta, c.report.Pages = c.m.Meta, uint64(c.m.pages)
+	c.report.Meta = c.m.Meta
+	c.report.Pages = uint64(c.m.pages)
 	if other := ms.bad[1-newest]; other != nil {
 		c.report.Notes = append(c.report.Notes, fmt.Sprintf("meta slot %d can't be used: %v", 1-newest, other))
 	}
@@ -98,7 +99,8 @@ func (c *checker) claim(e extent, role string) {
 			continue
 		}
 		c.seen[p/64] |= 1 << (p % 64)
-		if c.done++; c.progress != nil && c.done%4096 == 0 {
+		c.done++
+		if c.progress != nil && c.done%4096 == 0 {
 			c.progress(c.done, uint64(c.m.pages))
 		}
 	}
@@ -154,7 +156,8 @@ func (c *checker) branch(buf []byte, level int, got *pointer, lo []byte, hi Boun
 			if err != nil {
 				c.addFinding(got.page, "%v", err)
 			}
-			if from = key; child.blob.valid() {
+			from = key
+			if child.blob.valid() {
 				c.blob(child.blob)
 				got.overflow = true
 			}
@@ -187,7 +190,8 @@ func (c *checker) leaf(buf []byte, got *pointer, lo []byte, hi Bound) {
 		case string(key) < string(lo) || !hi.admits(string(key)):
 			c.addFinding(got.page, "key %.40q lies outside of what the branch says", key)
 		}
-		c.lastKey, c.hasLast = append(c.lastKey[:0], key...), true
+		c.lastKey = append(c.lastKey[:0], key...)
+		c.hasLast = true
 		value := e.value
 		if e.form != formInline {
 			c.blob(e.blob)
@@ -239,7 +243,8 @@ func (c *checker) free() {
 	lost := 0
 	for p := range c.m.pages {
 		if c.seen[p/64]&(1<<(p%64)) == 0 {
-			if lost++; lost <= 3 {
+			lost++
+			if lost <= 3 {
 				c.addFinding(p, "neither in use nor free")
 			}
 		}

@@ -37,10 +37,12 @@ func (c *Cursor) open(ref ref, level int) bool {
 	}
 	p, err := c.r.f.load(ref, nodeKind(level), level)
 	if err != nil {
-		c.err, c.valid = err, false
+		c.err = err
+		c.valid = false
 		return false
 	}
-	f.buf, f.ref = append(f.buf[:0], p.buf...), ref
+	f.buf = append(f.buf[:0], p.buf...)
+	f.ref = ref
 	c.r.f.unpin(p)
 	return true
 }
@@ -53,7 +55,8 @@ func (c *Cursor) descend(level int, last bool) bool {
 			return false
 		}
 		f := &c.path[level-1]
-		if f.i = 0; last {
+		f.i = 0
+		if last {
 			f.i = pageCount(f.buf) - 1
 		}
 	}
@@ -66,13 +69,18 @@ func (c *Cursor) loadEntry() bool {
 	b := f.buf[le.Uint16(f.buf[headerSize+2*f.i:]):]
 	if b[0] == formInline {
 		n, m := int(le.Uint16(b[1:])), int(le.Uint16(b[3:]))
-		c.key, c.value = b[inlineHead:inlineHead+n:inlineHead+n], b[inlineHead+n:inlineHead+n+m:inlineHead+n+m]
-		c.valid, c.valueLoaded = true, true
+		c.key = b[inlineHead : inlineHead+n : inlineHead+n]
+		c.value = b[inlineHead+n : inlineHead+n+m : inlineHead+n+m]
+		c.valid = true
+		c.valueLoaded = true
 		return true
 	}
-	c.valid, c.valueLoaded, c.value = false, false, nil
+	c.valid = false
+	c.valueLoaded = false
+	c.value = nil
 	e := leafEntry(f.buf, f.i)
-	if c.key, c.err = c.r.f.fullKey(e.key, e.keyLen, e.blob); c.err != nil {
+	c.key, c.err = c.r.f.fullKey(e.key, e.keyLen, e.blob)
+	if c.err != nil {
 		return false
 	}
 	c.valid = true
@@ -81,7 +89,8 @@ func (c *Cursor) loadEntry() bool {
 
 // begin opens the root page.
 func (c *Cursor) begin() bool {
-	c.valid, c.err = false, nil
+	c.valid = false
+	c.err = nil
 	if len(c.path) == 0 {
 		return false
 	}
@@ -114,7 +123,8 @@ func (c *Cursor) seek(key string) (i int, ok bool) {
 	}
 	for level := len(c.path) - 1; level > 0; level-- {
 		f := &c.path[level]
-		if f.i, c.err = c.r.f.childAt(f.buf, key); c.err != nil {
+		f.i, c.err = c.r.f.childAt(f.buf, key)
+		if c.err != nil {
 			return 0, false
 		}
 		if !c.open(branchChild(f.buf, f.i).ptr.ref, level-1) {
@@ -154,7 +164,8 @@ func (c *Cursor) Prev() bool { return c.valid && c.stepBack() }
 func (c *Cursor) stepForward() bool {
 	for level := range c.path {
 		if f := &c.path[level]; f.i+1 < pageCount(f.buf) {
-			if f.i++; level == 0 {
+			f.i++
+			if level == 0 {
 				return c.loadEntry()
 			}
 			return c.descend(level, false)
@@ -192,9 +203,12 @@ func (c *Cursor) Value() []byte {
 	}
 	c.valueLoaded = true
 	e := leafEntry(c.path[0].buf, c.path[0].i)
-	if c.value = e.value; e.form != formInline {
-		if c.value, c.err = c.r.f.value(&e); c.err != nil {
-			c.valid, c.value = false, nil
+	c.value = e.value
+	if e.form != formInline {
+		c.value, c.err = c.r.f.value(&e)
+		if c.err != nil {
+			c.valid = false
+			c.value = nil
 		}
 	}
 	return c.value

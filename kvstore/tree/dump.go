@@ -81,7 +81,9 @@ func Stat(d disk.Disk, path string) (FileStat, error) {
 	if err != nil {
 		return FileStat{}, err
 	}
-	st.FreePages, st.FreeListPages, st.ToFree = l.allocator.availPages+l.allocator.pendingPages, uint64(len(l.chain)), uint64(len(l.toFree))
+	st.FreePages = l.allocator.availPages + l.allocator.pendingPages
+	st.FreeListPages = uint64(len(l.chain))
+	st.ToFree = uint64(len(l.toFree))
 	st.OverflowPages = uint64(o.m.blob.pages)
 	used := uint64(0)
 	count := func(page []byte, level int) error {

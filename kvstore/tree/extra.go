@@ -35,7 +35,8 @@ func (m *metaPage) readStateBlob(f *pageReader) error {
 	n := m.blob.stateBytes
 	b, err := f.readBlob(m.blob.blobRef, n+m.blob.extraBytes, true)
 	if err == nil {
-		m.State, m.Extra = b[:n:n], b[n:]
+		m.State = b[:n:n]
+		m.Extra = b[n:]
 	}
 	return err
 }

@@ -220,7 +220,9 @@ func (s *allocator) load(words []uint64) bool {
 	if len(words) > int(s.end/64)+1 {
 		return false
 	}
-	s.avail, s.availPages, s.firstWord = append(s.avail[:0], words...), 0, 0
+	s.avail = append(s.avail[:0], words...)
+	s.availPages = 0
+	s.firstWord = 0
 	for _, w := range words {
 		s.availPages += uint64(bits.OnesCount64(w))
 	}
@@ -245,7 +247,8 @@ type freeListWriter struct {
 // composeFreeList chooses between a full and an incremental group, and encodes it. The group
 // must record the allocation of its own pages, so those are allocated first, by an upper bound.
 func (c *Checkpoint) composeFreeList() {
-	w, l := &c.w, &c.freeList
+	w := &c.w
+	l := &c.freeList
 	w.allocated = coalesce(w.allocated)
 	freed := coalesce(w.freed)
 	c.trimmedPages = l.allocator.trimTail(c.t.vacuumPages / minTrimDivisor)
@@ -272,7 +275,8 @@ func (c *Checkpoint) composeFreeList() {
 	for range listPages(need) {
 		out.pages = append(out.pages, w.allocate())
 	}
-	w.allocated, w.freed = coalesce(w.allocated), freed
+	w.allocated = coalesce(w.allocated)
+	w.freed = freed
 	if out.full {
 		out.words = l.fullWords(c.meta.ckpt, freed)
 	} else {
@@ -317,6 +321,7 @@ func (c *Checkpoint) writeGroupPage() error {
 	}
 	g.next = ref{page: g.pages[i], crc: checksum(buf), ckpt: c.meta.ckpt}
 	g.chain = append(g.chain, g.next)
-	g.pages, g.words = g.pages[:i], g.words[:len(g.words)-len(part)]
+	g.pages = g.pages[:i]
+	g.words = g.words[:len(g.words)-len(part)]
 	return nil
 }

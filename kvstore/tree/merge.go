@@ -62,7 +62,8 @@ func (m *merge) setChanges(changes Changes) {
 func (m *merge) nextEdit() {
 	last := m.edit.Key
 	m.edit, m.hasEdit = m.edits.Next()
-	if m.editsDone++; m.hasEdit && m.edit.Key <= last {
+	m.editsDone++
+	if m.hasEdit && m.edit.Key <= last {
 		assertf("edits don't ascend: %q, then %q", last, m.edit.Key)
 	}
 }
@@ -97,7 +98,8 @@ func (m *merge) step() (bool, error) {
 		return true, nil
 	}
 	c := branchChild(s.buf, s.i)
-	sep, hi := s.lo, s.hi
+	sep := s.lo
+	hi := s.hi
 	if s.i > 0 {
 		key, err := m.f.fullKey(c.key, c.keyLen, c.blob)
 		if err != nil {
@@ -191,7 +193,8 @@ func (m *merge) beginLeaf() error {
 	// The separator is used if nothing was gathered before, else it is not needed.
 	drop := l.sep
 	if len(m.builder.leaf.cells) == 0 {
-		drop, m.builder.leaf.sep = m.builder.leaf.sep, l.sep
+		drop = m.builder.leaf.sep
+		m.builder.leaf.sep = l.sep
 	}
 	return m.dropSep(drop)
 }
@@ -205,7 +208,8 @@ func (m *merge) stepLeaf() error {
 	if !m.hasEdit || !l.hi.admits(m.edit.Key) {
 		return m.endLeaf()
 	}
-	to, equal := l.i, false
+	to := l.i
+	equal := false
 	if l.i < l.n {
 		var err error
 		if to, equal, err = m.f.entryFrom(l.buf, l.i, m.edit.Key); err != nil {
@@ -341,7 +345,8 @@ func (m *merge) copyEntries(to int) error {
 
 // copyEntry copies one entry into the builder. Vacuum may move its blob.
 func (m *merge) copyEntry() error {
-	page, i := m.leaf.buf, m.leaf.i
+	page := m.leaf.buf
+	i := m.leaf.i
 	e := leafEntry(page, i)
 	l := &m.builder.leaf
 	if e.form == formInline {

@@ -127,7 +127,8 @@ func (m *metaPage) getState(b []byte) bool {
 	}
 	extra := le.Uint32(b[metaState+blobRefSize:])
 	m.blob = stateBlob{getBlobRef(b[metaState:]), int(n), int(extra)}
-	if m.TwoTrees = le.Uint32(b[8:]) == twoTreesVersion; m.TwoTrees {
+	m.TwoTrees = le.Uint32(b[8:]) == twoTreesVersion
+	if m.TwoTrees {
 		m.second = getTop(b[metaSecond:])
 	}
 	return (m.TwoTrees || extra > 0) && extra <= MaxExtra && m.blob.valid() == (n+extra > 0) && !m.blob.more
@@ -196,7 +197,8 @@ func readMetas(f disk.File) (m metas, err error) {
 	}
 	newest := newestOf(&m.slots)
 	if m.slots[1-newest].ckpt != 0 && decodeSyncMarker(front[2]) != m.slots[newest].ckpt {
-		m.slots[newest], m.newestUnsynced = metaPage{}, true
+		m.slots[newest] = metaPage{}
+		m.newestUnsynced = true
 	}
 	for k := range m.rejected {
 		m.rejected[k] = m.readErrs[k] != nil || k < len(m.slots) && m.slots[k].ckpt == 0 && len(bytes.TrimLeft(front[k], "\x00")) > 0
@@ -219,7 +221,8 @@ func (m *metas) readStable(f disk.File, k int) ([]byte, error) {
 	for range maxMetaRereads {
 		again, err2 := read()
 		same := bytes.Equal(again, page)
-		if page, err = again, err2; same {
+		page, err = again, err2
+		if same {
 			break
 		}
 	}
@@ -261,7 +264,8 @@ func (m *metas) decodeSlot(k int, page []byte) {
 		err = fmt.Errorf("%w: %d pages, the file has %d", ErrDamaged, s.pages, m.size/PageSize)
 	}
 	m.highest = max(m.highest, s.ckpt)
-	if m.bad[k] = err; err == nil {
+	m.bad[k] = err
+	if err == nil {
 		m.slots[k] = s
 	}
 }

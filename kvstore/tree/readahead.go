@@ -20,7 +20,8 @@ type readAhead struct {
 
 // copyTo is pageReader.copyTo with read-ahead.
 func (a *readAhead) copyTo(buf []byte, r ref, k kind, level int) (cached bool, err error) {
-	if cached = a.f.copyCached(buf, r, k, level); cached {
+	cached = a.f.copyCached(buf, r, k, level)
+	if cached {
 		return true, nil
 	}
 	if r.page-a.first >= a.buffered {
@@ -39,7 +40,8 @@ func (a *readAhead) copyTo(buf []byte, r ref, k kind, level int) (cached bool, e
 // fetch fills the buffer from page on, if the reads have been sequential. It ignores errors: the
 // bad page may never be needed, and if it is, copyTo reads it again.
 func (a *readAhead) fetch(page uint32) {
-	if a.buffered = 0; page-a.next > maxReadAheadGap {
+	a.buffered = 0
+	if page-a.next > maxReadAheadGap {
 		a.window = 1
 		return
 	}
@@ -48,5 +50,6 @@ func (a *readAhead) fetch(page uint32) {
 		a.buf = make([]byte, a.window*PageSize)
 	}
 	n, _ := a.f.file.ReadAt(a.buf[:a.window*PageSize], int64(page)*PageSize)
-	a.first, a.buffered = page, uint32(n/PageSize)
+	a.first = page
+	a.buffered = uint32(n / PageSize)
 }

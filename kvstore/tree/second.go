@@ -24,7 +24,8 @@ func (t *Tree) BeginBoth(m Meta, first, second Changes) *Checkpoint {
 		assertf("a checkpoint would lose the second tree")
 	}
 	c := t.begin(m)
-	c.hasChanges, c.secondChanges = true, second
+	c.hasChanges = true
+	c.secondChanges = second
 	for _, changes := range []Changes{first, second} {
 		if changes != nil {
 			c.totalEdits += uint64(changes.Len())
@@ -39,7 +40,10 @@ func (t *Tree) BeginBoth(m Meta, first, second Changes) *Checkpoint {
 func (c *Checkpoint) turnToSecond() {
 	first := c.merge
 	c.merge = c.newMerge()
-	c.merge.inSecond, c.merge.mover, c.merge.editsDone, c.merge.pagesRead = true, first.mover, first.editsDone, first.pagesRead
+	c.merge.inSecond = true
+	c.merge.mover = first.mover
+	c.merge.editsDone = first.editsDone
+	c.merge.pagesRead = first.pagesRead
 	c.merge.setChanges(c.secondChanges)
 }
 

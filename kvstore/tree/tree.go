@@ -219,7 +219,11 @@ const (
 )
 
 // Shrink lowers the threshold of vacuum until the next checkpoint with changes has finished. Owner only.
-func (t *Tree) Shrink() { t.shrinking, t.idleUpkeeps, t.vacuumPasses = true, 0, 0 }
+func (t *Tree) Shrink() {
+	t.shrinking = true
+	t.idleUpkeeps = 0
+	t.vacuumPasses = 0
+}
 
 // needsVacuum reports whether enough of the file is free to be worth shrinking it.
 func (t *Tree) needsVacuum() bool {
@@ -255,7 +259,8 @@ func (t *Tree) Finish(c *Checkpoint) error {
 // abort drops a checkpoint after an error. After a full disk the pages that were
 // written behind the end are given back.
 func (t *Tree) abort(c *Checkpoint) error {
-	if t.running = nil; c.isFull() {
+	t.running = nil
+	if c.isFull() {
 		err := t.truncateUnused()
 		if err == nil {
 			return c.err
@@ -293,7 +298,8 @@ func (t *Tree) trackVacuumProgress(c *Checkpoint) {
 	if v := c.merge.mover; v != nil {
 		advanced := v.startAt.before(v.resumeAt)
 		further = v.movedBlob || v.budget < moveBudget && advanced && t.vacuumPasses < maxIdle
-		if t.vacuumResumeAt = v.resumeAt; v.resumeAt.key == "" && !advanced {
+		t.vacuumResumeAt = v.resumeAt
+		if v.resumeAt.key == "" && !advanced {
 			t.vacuumPasses++
 		}
 	}
@@ -302,9 +308,13 @@ func (t *Tree) trackVacuumProgress(c *Checkpoint) {
 	t.shortest = fileLength{min(t.shortest.pages, now.pages), min(t.shortest.bytes, now.bytes)}
 	switch {
 	case c.hasChanges:
-		t.idleUpkeeps, t.vacuumPasses, t.shortest, t.shrinking = 0, 0, now, false
+		t.idleUpkeeps = 0
+		t.vacuumPasses = 0
+		t.shortest = now
+		t.shrinking = false
 	case shorter:
-		t.idleUpkeeps, t.vacuumPasses = 0, 0
+		t.idleUpkeeps = 0
+		t.vacuumPasses = 0
 	case c.freedPages > 0 || further:
 		t.idleUpkeeps = 0
 	default:
@@ -349,7 +359,8 @@ const maxIdle = 5
 
 // Stats returns the figures of the newest checkpoint. Owner only.
 func (t *Tree) Stats() Stats {
-	m, s := t.newest(), &t.freeList.allocator
+	m := t.newest()
+	s := &t.freeList.allocator
 	st := Stats{FileBytes: t.size, Pages: uint64(m.pages), FreePages: s.availPages + s.pendingPages,
 		ToFree: uint64(len(t.freeList.toFree)), Height: m.height, Keys: m.root.keys, Checkpoint: m.ckpt}
 	if t.needsVacuum() {

@@ -54,7 +54,8 @@ func (m *merge) mustMove(ptr pointer, level int, sep separator, hi Bound) bool {
 		return false
 	}
 	if v.budget <= 0 || !m.w.allocator.anyBelow(v.tailStart) {
-		v.resumeAt, v.ended = vacuumPlace{m.inSecond, string(sep.key)}, true
+		v.resumeAt = vacuumPlace{m.inSecond, string(sep.key)}
+		v.ended = true
 		return false
 	}
 	if ptr.page >= v.tailStart {

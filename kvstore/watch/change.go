@@ -68,7 +68,8 @@ func decodeChanges(b []byte) (changes []Change, err error) {
 		if kind == Set {
 			c.Value = bytes.Clone(value)
 		}
-		changes, b = append(changes, c), b[size:]
+		changes = append(changes, c)
+		b = b[size:]
 	}
 	return changes, nil
 }

@@ -28,7 +28,9 @@ func (c *Copy) Apply(b Batch) (changed bool) {
 	}
 	apply(c.arriving, b.Changes)
 	if !b.Place.Partial {
-		c.Entries, c.Place, c.arriving = c.arriving, b.Place, nil
+		c.Entries = c.arriving
+		c.Place = b.Place
+		c.arriving = nil
 	}
 	return !b.Place.Partial
 }

@@ -57,7 +57,8 @@ func (r *Receiver) Receive(message []byte) (batches []Batch, err error) {
 		if err != nil {
 			return batches, err
 		}
-		r.place, r.gathered = p.Place, nil
+		r.place = p.Place
+		r.gathered = nil
 		batches = append(batches, Batch{Place: p.Place, Reset: p.Reset, Content: p.Content, Changes: changes})
 	}
 	return batches, nil

@@ -112,7 +112,8 @@ func (e *Explorer) Covered(m *spec.Model) Coverage {
 			c.Never[act.Name]++
 		}
 	})
-	c.States, c.Transitions = g.States, g.Transitions
+	c.States = g.States
+	c.Transitions = g.Transitions
 	c.Foreign = len(e.cover.reached) - c.Reached + len(e.cover.taken) - c.Taken
 	return c
 }

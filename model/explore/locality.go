@@ -20,7 +20,8 @@ func (r *run) waive(w core.Waiver) {
 // them for chosen.
 func (r *run) goesBy(chosen []core.Entry) {
 	for seat := range 2 {
-		dc, waived := datacentreOf(seat), false
+		dc := datacentreOf(seat)
+		waived := false
 		for _, e := range chosen {
 			if w, err := e.Value.Waiver(); err == nil && w.Datacentre == dc {
 				waived = w.Waived

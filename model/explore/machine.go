@@ -85,7 +85,8 @@ func (e *Explorer) intern(m *machine) uint32 {
 func (e *Explorer) ownNext() *machine {
 	m := e.next
 	if len(m.state) > 0 && &m.state[0] == &e.state[0] {
-		m.state, m.timers = bytes.Clone(m.state), bytes.Clone(m.timers)
+		m.state = bytes.Clone(m.state)
+		m.timers = bytes.Clone(m.timers)
 	}
 	return &m
 }

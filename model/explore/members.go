@@ -25,7 +25,8 @@ func (r *run) replace() {
 	}
 	in := core.Member{Name: nameOf(b.Nodes)}
 	m.Learners, m.Joining, m.Replaces = []core.Member{in}, in.Name, nameOf(b.Replace-1)
-	m.Instance, m.LastID = r.node.Commit()+core.Instance(r.node.InFlight())+1, m.LastID+1
+	m.Instance = r.node.Commit() + core.Instance(r.node.InFlight()) + 1
+	m.LastID++
 	in.ID, in.Incarnation = m.LastID, incarnationOf(b.Nodes)
 	m.Change = core.Change{From: m.Instance + core.Instance(b.Delta), Removed: m.Replaces, Added: in}
 	r.step(core.Propose{Value: core.MembersValue(0, m)})

@@ -43,7 +43,8 @@ func (o *oracle) turn() {
 // next takes up the state beside the oldest world.
 func (o *oracle) next() {
 	if o != nil {
-		o.from, o.now[0] = o.now[0], nil
+		o.from = o.now[0]
+		o.now[0] = nil
 		o.now = o.now[1:]
 	}
 }
@@ -94,7 +95,8 @@ func (e *Explorer) judged() *wrong {
 
 // tells takes the steps of the spec that a transition's events tell of.
 func tells(s *spec.State, t *transition) string {
-	seat, rest := core.Seat(t.seat), t.events
+	seat := core.Seat(t.seat)
+	rest := t.events
 	if len(rest) > 0 && rest[0].Action == core.ActRestart {
 		found := 1
 		for found < len(rest) && rest[found].Action == core.ActHeld {

@@ -85,7 +85,8 @@ func (e *Explorer) configure() error {
 		if err != nil {
 			return err
 		}
-		e.configs, e.awake = append(e.configs, cfg), append(e.awake, awake{node: node})
+		e.configs = append(e.configs, cfg)
+		e.awake = append(e.awake, awake{node: node})
 	}
 	return nil
 }
@@ -107,7 +108,8 @@ func (e *Explorer) turn() bool {
 	if e.then.count == 0 {
 		return false
 	}
-	e.now, e.then = e.then, queue{}
+	e.now = e.then
+	e.then = queue{}
 	e.oracle.turn()
 	e.depth++
 	return true
@@ -129,7 +131,8 @@ func (e *Explorer) go1(s *step) bool {
 		return true
 	}
 	e.made++
-	within, bad := true, e.wrong(s, &e.to)
+	within := true
+	bad := e.wrong(s, &e.to)
 	if e.cover != nil && bad == nil {
 		within, bad = e.cover.follow(e)
 	}

@@ -94,7 +94,8 @@ func (q *queue) push(b []byte) {
 // next returns what begins with the oldest world; done takes it off.
 func (q *queue) next() []byte {
 	for q.first == len(q.pages[0]) {
-		q.pages, q.first = q.pages[1:], 0
+		q.pages = q.pages[1:]
+		q.first = 0
 	}
 	return q.pages[0][q.first:]
 }

@@ -71,7 +71,8 @@ func (e *Explorer) load(m *machine, timers []byte) *run {
 		if err := p.node.LoadState(m.state, timers); err != nil {
 			panic(fmt.Sprintf("explore: a state that was written can't be read: %v", err))
 		}
-		p.of, p.timers = m, timers
+		p.of = m
+		p.timers = timers
 	}
 	return &run{e: e, seat: m.seat, node: p.node.Clone(), disk: m.disk, t: transition{seat: m.seat}}
 }
@@ -137,7 +138,8 @@ func (e *Explorer) guarded(m *machine, do func(*run), timers []byte) transition 
 	r.t.quiet = same && !r.wrote && len(r.t.commits) == 0
 	e.next = machine{seat: m.seat, state: m.state, timers: m.timers, disk: r.disk, post: postOf(r.node)}
 	if !same {
-		e.next.state, e.next.timers = e.state, e.timers
+		e.next.state = e.state
+		e.next.timers = e.timers
 	}
 	r.t.to = e.intern(&e.next)
 	return r.t

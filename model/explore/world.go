@@ -76,7 +76,10 @@ func (e *Explorer) begin(w *world) (starts []transition) {
 
 // copyTo makes to the same world, reusing its memory.
 func (w *world) copyTo(to *world, nodes int) {
-	to.machines, to.used, to.tried, to.print = w.machines, w.used, w.tried, w.print
+	to.machines = w.machines
+	to.used = w.used
+	to.tried = w.tried
+	to.print = w.print
 	for seat := range nodes {
 		to.inbox[seat] = append(to.inbox[seat][:0], w.inbox[seat]...)
 	}

@@ -63,7 +63,8 @@ func (m *Shadow) one(s *spec.State, n int, e *core.Event, rest []core.Event) str
 			}
 		}
 	case core.ActLearn:
-		if a.I = min(a.I, m.Last); a.I > s.Commit(n) {
+		a.I = min(a.I, m.Last)
+		if a.I > s.Commit(n) {
 			return m.take(s, spec.LearnCommit, a)
 		}
 	case core.ActStepDown: // a candidate that gives up does nothing more; a master of the model never does

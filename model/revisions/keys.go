@@ -37,7 +37,8 @@ func (s *step) put(p mvcc.Put) (result mvcc.Result) {
 	s.require(p.Lease == 0 || s.leases[p.Lease].ID != 0, mvcc.ErrLeaseNotFound)
 	old, had := s.keys[p.Key]
 	s.require(had || !p.IgnoreValue && !p.IgnoreLease, mvcc.ErrKeyNotFound)
-	e, revision := old, s.before.Revision()+1
+	e := old
+	revision := s.before.Revision() + 1
 	e.Key, e.CreateRevision, e.ModRevision, e.Version = p.Key, cmp.Or(old.CreateRevision, revision), revision, old.Version+1
 	if !p.IgnoreValue {
 		e.Value = p.Value
@@ -87,7 +88,8 @@ func (s *step) read(q mvcc.Range) mvcc.Result {
 		if q.KeysOnly {
 			e.Value = nil
 		}
-		if result.More = q.Limit > 0 && int64(len(result.Entries)) == q.Limit; !result.More {
+		result.More = q.Limit > 0 && int64(len(result.Entries)) == q.Limit
+		if !result.More {
 			result.Entries = append(result.Entries, e)
 		}
 	}
@@ -114,7 +116,8 @@ func order(f mvcc.Field, a, b mvcc.Entry) int {
 }
 
 func (s *step) txn(t mvcc.Txn) mvcc.Result {
-	result, operations := mvcc.Result{Succeeded: !slices.ContainsFunc(t.If, s.fails)}, t.Else
+	result := mvcc.Result{Succeeded: !slices.ContainsFunc(t.If, s.fails)}
+	operations := t.Else
 	if result.Succeeded {
 		operations = t.Then
 	}

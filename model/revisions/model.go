@@ -56,8 +56,10 @@ func (m *Model) Apply(request mvcc.Request) mvcc.Result {
 	if s.refusal != 0 {
 		return mvcc.Result{Refusal: s.refusal, Revision: m.Revision()}
 	}
-	if m.rest = s.rest; len(s.events) > 0 {
-		m.states, m.events = append(m.states, s.keys), append(m.events, s.events)
+	m.rest = s.rest
+	if len(s.events) > 0 {
+		m.states = append(m.states, s.keys)
+		m.events = append(m.events, s.events)
 	}
 	return result
 }
@@ -101,7 +103,8 @@ func (s *step) do(request mvcc.Request) (result mvcc.Result) {
 	default:
 		result = s.aboutLeases(request)
 	}
-	if result.Revision = s.before.Revision(); len(s.events) > 0 {
+	result.Revision = s.before.Revision()
+	if len(s.events) > 0 {
 		result.Revision++
 	}
 	return result
@@ -112,7 +115,8 @@ func (s *step) aboutLeases(request mvcc.Request) (result mvcc.Result) {
 	switch r := request.(type) {
 	case mvcc.Grant:
 		s.require(s.leases[r.ID].ID == 0, mvcc.ErrLeaseExists)
-		s.grants, s.clock = s.grants+1, max(s.clock, r.Clock)
+		s.grants++
+		s.clock = max(s.clock, r.Clock)
 		s.leases[r.ID] = mvcc.Lease{ID: r.ID, Serial: s.grants, TTL: max(r.TTL, mvcc.MinTTL), GrantedAt: s.clock}
 		tell(r.ID)
 	case mvcc.Revoke:
@@ -159,7 +163,8 @@ func (s *step) lease(id int64) mvcc.Lease {
 	l := s.leases[id]
 	s.require(l.ID != 0, mvcc.ErrLeaseNotFound)
 	for _, e := range s.on(id) {
-		l.Keys, l.Bytes = l.Keys+1, l.Bytes+int64(len(e.Key)+len(e.Value))
+		l.Keys++
+		l.Bytes = l.Bytes + int64(len(e.Key)+len(e.Value))
 	}
 	return l
 }

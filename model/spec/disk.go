@@ -69,7 +69,9 @@ func (s *State) pend(a *Args, w write) {
 		return
 	}
 	n := &s.nodes[a.N]
-	w.pos, w.pro, w.longest = a.Pos, n.pro, n.longest
+	w.pos = a.Pos
+	w.pro = n.pro
+	w.longest = n.longest
 	n.pend = append(n.pend, w)
 }
 
@@ -151,7 +153,8 @@ func syncEffect(s *State, a *Args) {
 }
 
 func (n *node) durable(w *write) {
-	n.dpro, n.dlongest = max(n.dpro, w.pro), max(n.dlongest, w.longest)
+	n.dpro = max(n.dpro, w.pro)
+	n.dlongest = max(n.dlongest, w.longest)
 	if w.i != 0 {
 		n.dlog.set(w.i, w.e)
 	}

@@ -28,7 +28,9 @@ func releaseEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
 	n.released = max(n.released, a.B)
 	if n.grant == a.B || n.quiet && n.grant.Owner() == a.B.Owner() && n.grant < a.B {
-		n.grant, n.rem, n.quiet = 0, 0, false
+		n.grant = 0
+		n.rem = 0
+		n.quiet = false
 	}
 }
 
@@ -43,7 +45,9 @@ var dropGuards = []guard{
 
 func dropEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
-	n.grant, n.rem, n.quiet = 0, 0, false
+	n.grant = 0
+	n.rem = 0
+	n.quiet = false
 }
 
 // used: ballot b proposed something for instance i.

@@ -13,7 +13,9 @@ func (s *State) clone() *State {
 	for k := range c.nodes {
 		n := &c.nodes[k]
 		n.log, n.dlog = n.log.clone(), n.dlog.clone()
-		n.pend, n.out, n.due = slices.Clone(n.pend), slices.Clone(n.out), slices.Clone(n.due)
+		n.pend = slices.Clone(n.pend)
+		n.out = slices.Clone(n.out)
+		n.due = slices.Clone(n.due)
 	}
 	c.slots = slices.Clone(s.slots)
 	for k := range c.slots {
@@ -22,7 +24,9 @@ func (s *State) clone() *State {
 	c.tenures = slices.Clone(s.tenures)
 	for k := range c.tenures {
 		t := &c.tenures[k]
-		t.prepares, t.promises, t.acks = slices.Clone(t.prepares), slices.Clone(t.promises), slices.Clone(t.acks)
+		t.prepares = slices.Clone(t.prepares)
+		t.promises = slices.Clone(t.promises)
+		t.acks = slices.Clone(t.acks)
 	}
 	return &c
 }

@@ -21,7 +21,9 @@ func (s *State) honoured(a *Args) int64 {
 func (s *State) Clock(k int, now int64) {
 	n := &s.nodes[k]
 	if n.rem != 0 && n.rem <= now {
-		n.grant, n.rem, n.quiet = 0, 0, false
+		n.grant = 0
+		n.rem = 0
+		n.quiet = false
 	}
 	if n.lease != 0 && n.lease <= now {
 		n.lease = 0
@@ -40,7 +42,8 @@ func requestEffect(s *State, a *Args) {
 	n.lrnd++
 	n.lrem = s.cfg.LeaseM + s.cfg.Drift
 	if s.cfg.Runs {
-		n.lrnd, n.lrem = a.R, 0
+		n.lrnd = a.R
+		n.lrem = 0
 		n.asked[a.R%heldRounds] = asked{a.R, a.Now + a.Period}
 	}
 	s.tenure(n.mb).asked.add(n.lrnd)
@@ -60,10 +63,12 @@ func (s *State) grants(a *Args, b Ballot, r uint64) {
 		n.longest = a.Period
 		s.pend(a, write{})
 	}
-	pro, longest := n.dpro, n.dlongest
+	pro := n.dpro
+	longest := n.dlongest
 	k := 0
 	for ; pro != b || longest < a.Period; k++ {
-		pro, longest = n.pend[k].pro, n.pend[k].longest
+		pro = n.pend[k].pro
+		longest = n.pend[k].longest
 	}
 	s.rests(a, reply{kind: replyAck, b: b, r: r}, k)
 }
@@ -175,9 +180,11 @@ var tickGuards = []guard{
 func tickEffect(s *State, _ *Args) {
 	for k := range s.nodes {
 		n := &s.nodes[k]
-		n.lease, n.lrem = max(0, n.lease-1), max(0, n.lrem-1)
+		n.lease = max(0, n.lease-1)
+		n.lrem = max(0, n.lrem-1)
 		if n.rem <= 1 {
-			n.grant, n.rem = 0, 0
+			n.grant = 0
+			n.rem = 0
 		} else {
 			n.rem--
 		}

@@ -25,29 +25,68 @@ func base(change func(*Config)) Config {
 // tla/models, the OR ones are smaller, so that every test run can walk them.
 var Models = []Model{
 	{Name: "ORlease", States: 4_107, Steps: 10_061, Quick: true, Config: base(func(c *Config) {
-		c.Nodes, c.Voters, c.Crashers, c.SplitSync, c.MaxCrash = 2, 0b11, 0b10, true, 1
-		c.LeaseM, c.LeaseA, c.Drift, c.MaxRound = 1, 3, 1, 1
+		c.Nodes = 2
+		c.Voters = 0b11
+		c.Crashers = 0b10
+		c.SplitSync = true
+		c.MaxCrash = 1
+		c.LeaseM = 1
+		c.LeaseA = 3
+		c.Drift = 1
+		c.MaxRound = 1
 	})},
 	{Name: "ORsnap", States: 3_259, Steps: 6_360, Quick: true, Config: base(func(c *Config) {
-		c.Nodes, c.Voters, c.Crashers, c.SplitSync, c.MaxCrash, c.MaxSnap, c.MaxInst, c.Window = 2, 0b11, 0b01, true, 1, 1, 2, 1
+		c.Nodes = 2
+		c.Voters = 0b11
+		c.Crashers = 0b01
+		c.SplitSync = true
+		c.MaxCrash = 1
+		c.MaxSnap = 1
+		c.MaxInst = 2
+		c.Window = 1
 	})},
 	{Name: "ORgrant", States: 7_814, Steps: 37_145, Quick: true, Config: base(func(c *Config) {
-		c.MaxBallot, c.Standing, c.Crashers, c.SplitSync, c.MaxCrash = 1, 1, 0b100, true, 1
-		c.LeaseM, c.LeaseA, c.Drift, c.MaxRound = 1, 3, 1, 1
+		c.MaxBallot = 1
+		c.Standing = 1
+		c.Crashers = 0b100
+		c.SplitSync = true
+		c.MaxCrash = 1
+		c.LeaseM = 1
+		c.LeaseA = 3
+		c.Drift = 1
+		c.MaxRound = 1
 	})},
 	{Name: "ORzone", States: 297, Steps: 1_258, Quick: true, Config: base(func(c *Config) {
-		c.Nodes, c.Zones, c.MaxBallot, c.Standing = 4, []Set{0b010, 0b101}, 1, 1
+		c.Nodes = 4
+		c.Zones = []Set{0b010, 0b101}
+		c.MaxBallot = 1
+		c.Standing = 1
 	})},
 	{Name: "MCtiny", States: 8_274, Steps: 27_618, Quick: true, Config: base(func(c *Config) {
-		c.Crashers, c.SplitSync, c.MaxCrash = 0b100, true, 1
+		c.Crashers = 0b100
+		c.SplitSync = true
+		c.MaxCrash = 1
 	})},
-	{Name: "MCcore", States: 44_445, Steps: 155_554, Quick: true, Config: base(func(c *Config) { c.MaxInst, c.Window = 2, 2 })},
-	{Name: "MChole", States: 60_896, Config: base(func(c *Config) { c.MaxInst, c.Window, c.HoleFree = 2, 2, false })},
+	{Name: "MCcore", States: 44_445, Steps: 155_554, Quick: true, Config: base(func(c *Config) {
+		c.MaxInst = 2
+		c.Window = 2
+	})},
+	{Name: "MChole", States: 60_896, Config: base(func(c *Config) {
+		c.MaxInst = 2
+		c.Window = 2
+		c.HoleFree = false
+	})},
 	{Name: "MCsnap", States: 71_181, Config: base(func(c *Config) {
-		c.Crashers, c.SplitSync, c.MaxCrash, c.MaxSnap = 0b001, true, 1, 2
+		c.Crashers = 0b001
+		c.SplitSync = true
+		c.MaxCrash = 1
+		c.MaxSnap = 2
 	})},
 	{Name: "MClease0", States: 175_988, Config: base(func(c *Config) {
-		c.LeaseM, c.LeaseA, c.Drift, c.MaxRound = 1, 3, 1, 1
+		c.LeaseM = 1
+		c.LeaseA = 3
+		c.Drift = 1
+		c.MaxRound = 1
 	})},
 }
 

@@ -30,8 +30,15 @@ func (s *State) suffix(n int, f Inst) log {
 
 // leave: a node that takes up a ballot of another node is no longer master (StepDown).
 func (n *node) leave() {
-	n.ph, n.mb, n.bar, n.top, n.due, n.rest = Follower, 0, 0, 0, nil, false
-	n.lease, n.lrem, n.lrnd = 0, 0, 0
+	n.ph = Follower
+	n.mb = 0
+	n.bar = 0
+	n.top = 0
+	n.due = nil
+	n.rest = false
+	n.lease = 0
+	n.lrem = 0
+	n.lrnd = 0
 }
 
 var startGuards = []guard{
@@ -50,7 +57,8 @@ func startEffect(s *State, a *Args) {
 	s.writePro(a, a.B)
 	s.reply(a, reply{kind: replyPrepare, b: a.B, i: com})
 	s.reply(a, reply{kind: replyPromise, b: a.B, i: com, log: s.suffix(a.N, com)})
-	n.ph, n.mb = Candidate, a.B
+	n.ph = Candidate
+	n.mb = a.B
 	if s.cfg.Runs {
 		s.tenure(a.B).epoch = n.epoch
 	}
@@ -182,11 +190,14 @@ func masterEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
 	from, _ := s.promised(a.N, a.Q)
 	values := again(n.com, from)
-	n.bar, n.top, n.ph = n.com+Inst(len(values)), n.com, Master
+	n.bar = n.com + Inst(len(values))
+	n.top = n.com
+	n.ph = Master
 	t := s.tenure(n.mb)
 	t.elected = true
 	if s.cfg.Runs { // proposed one by one, then a barrier of this ballot
-		n.due, n.rest = values, true
+		n.due = values
+		n.rest = true
 		n.bar++
 		t.told = span{first: 1, last: uint64(n.com)}
 		return

@@ -85,11 +85,14 @@ func crashEffect(s *State, a *Args) {
 	n.pro = s.diskPro(a.N)
 	n.log = s.diskLog(a.N).clone()
 	n.com = n.snap
-	n.pend, n.out = nil, nil
+	n.pend = nil
+	n.out = nil
 	n.leave()
-	n.grant, n.rem = 0, 0
+	n.grant = 0
+	n.rem = 0
 	if s.cfg.MaxRound > 0 && n.pro != 0 {
-		n.grant, n.rem = n.pro, s.cfg.LeaseA-s.cfg.Drift
+		n.grant = n.pro
+		n.rem = s.cfg.LeaseA - s.cfg.Drift
 	}
 }
 

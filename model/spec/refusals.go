@@ -18,7 +18,9 @@ func newScript() *script {
 
 // args completes what a step says about itself.
 func (x *script) args(a Args) *Args {
-	a.Pos, a.Now, a.Period = x.pos+1, x.now, second
+	a.Pos = x.pos + 1
+	a.Now = x.now
+	a.Period = second
 	return &a
 }
 
@@ -96,7 +98,8 @@ func mute(n int) func(*script) { return func(x *script) { x.s.Vote(n, false) } }
 func chosen(i Inst) func(*script) {
 	return func(x *script) {
 		slot := x.s.slot(i)
-		slot.chosen, slot.p2a = 7, []Entry{{first, 7}}
+		slot.chosen = 7
+		slot.p2a = []Entry{{first, 7}}
 	}
 }
 
@@ -156,7 +159,8 @@ var refusals = []refusal{
 	{LeaseHold, "round", plain((*script).leased, Args{N: 0, B: first, R: 1}, func(x *script) { x.do(LeaseRequest, Args{N: 0, B: first, R: 1 + heldRounds}) })},
 	{Read, "linear", plain((*script).leased, Args{N: 0}, func(x *script) {
 		x.do(LeaseHold, Args{N: 0, B: first, R: 1})
-		x.s.nodes[0].bar, x.s.seen = 0, 5
+		x.s.nodes[0].bar = 0
+		x.s.seen = 5
 	})},
 	{LeaseGrant, "other", plain((*script).leased, Args{N: 0, B: first, R: 1}, nil)},
 	{Read, "lease", plain((*script).leads, Args{N: 0}, func(x *script) { x.s.nodes[0].bar = 0 })},

@@ -20,7 +20,8 @@ func (s *State) kept(a *Args) int {
 			if w.pos != n.pend[k].pos {
 				break
 			}
-			disk.dpro, disk.dlongest = max(disk.dpro, w.pro), max(disk.dlongest, w.longest)
+			disk.dpro = max(disk.dpro, w.pro)
+			disk.dlongest = max(disk.dlongest, w.longest)
 		}
 	}
 }

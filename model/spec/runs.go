@@ -37,7 +37,11 @@ func (s *State) Clone() *State { return s.clone() }
 
 // CopyTo makes to the same state, reusing its memory.
 func (s *State) CopyTo(to *State) {
-	to.cfg, to.seen, to.ncr, to.nsn, to.off = s.cfg, s.seen, s.ncr, s.nsn, s.off
+	to.cfg = s.cfg
+	to.seen = s.seen
+	to.ncr = s.ncr
+	to.nsn = s.nsn
+	to.off = s.off
 	to.later = s.later
 	to.nodes = resize(to.nodes, len(s.nodes))
 	for k := range s.nodes {
@@ -45,19 +49,25 @@ func (s *State) CopyTo(to *State) {
 		old := *m
 		*m = *n
 		m.log.e, m.dlog.e = append(old.log.e[:0], n.log.e...), append(old.dlog.e[:0], n.dlog.e...)
-		m.pend, m.out, m.due = append(old.pend[:0], n.pend...), append(old.out[:0], n.out...), append(old.due[:0], n.due...)
+		m.pend = append(old.pend[:0], n.pend...)
+		m.out = append(old.out[:0], n.out...)
+		m.due = append(old.due[:0], n.due...)
 	}
 	to.slots = resize(to.slots, len(s.slots))
 	for k := range s.slots {
 		x, y := &s.slots[k], &to.slots[k]
-		y.p2a, y.p2b, y.chosen = append(y.p2a[:0], x.p2a...), append(y.p2b[:0], x.p2b...), x.chosen
+		y.p2a = append(y.p2a[:0], x.p2a...)
+		y.p2b = append(y.p2b[:0], x.p2b...)
+		y.chosen = x.chosen
 	}
 	to.tenures = resize(to.tenures, len(s.tenures))
 	for k := range s.tenures {
 		x, y := &s.tenures[k], &to.tenures[k]
 		old := *y
 		*y = *x
-		y.prepares, y.promises, y.acks = append(old.prepares[:0], x.prepares...), append(old.promises[:0], x.promises...), append(old.acks[:0], x.acks...)
+		y.prepares = append(old.prepares[:0], x.prepares...)
+		y.promises = append(old.promises[:0], x.promises...)
+		y.acks = append(old.acks[:0], x.acks...)
 	}
 }
 

@@ -64,7 +64,8 @@ func (r *Resolver) Lookup(ctx context.Context, host string) ([]netip.Addr, error
 func (r *Resolver) begin(host string) (n *name, done <-chan struct{}, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if n = r.names[host]; n == nil {
+	n = r.names[host]
+	if n == nil {
 		if len(r.names) >= maxNames {
 			clear(r.names)
 		}
@@ -90,7 +91,8 @@ func (r *Resolver) refresh(host string, n *name) {
 		n.addresses = addresses
 	}
 	close(n.done)
-	n.err, n.done = err, nil
+	n.err = err
+	n.done = nil
 }
 
 // Dial returns d.DialContext with this Resolver's answers.

@@ -203,7 +203,8 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	all, ok := s.Ready(level == "local", q["exclude"])
 	var b strings.Builder
 	if err := s.mayLook(r); err != nil {
-		if all = nil; q.Has("verbose") { // a probe gets the verdict, and no reasons
+		all = nil
+		if q.Has("verbose") { // a probe gets the verdict, and no reasons
 			fmt.Fprintf(&b, "the checks are not shown: %v\n", err)
 		}
 	}

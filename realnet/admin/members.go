@@ -36,7 +36,9 @@ func describeMembers(cfg *Config, st *replica.Status, connected func(name string
 		return d
 	}
 	d.Cluster, d.Rule, d.Instance, d.Epoch = ms.Cluster.String(), st.Protocol.Rule.String(), uint64(ms.Instance), uint64(ms.Epoch)
-	d.Voters, d.Needed, d.Changing = len(ms.Voters), len(ms.Voters)/2+1, ms.Joining != "" || ms.Change.From != 0
+	d.Voters = len(ms.Voters)
+	d.Needed = len(ms.Voters)/2 + 1
+	d.Changing = ms.Joining != "" || ms.Change.From != 0
 	all := slices.Concat(ms.Voters, ms.Learners)
 	if in := ms.Change.Added; in.Name != "" && !slices.ContainsFunc(all, func(m core.Member) bool { return m.Name == in.Name }) {
 		all = append(all, in)
@@ -54,7 +56,8 @@ func describeMembers(cfg *Config, st *replica.Status, connected func(name string
 // start empty. MayFound warns that the existing cluster could go on without them, so that there would
 // be two.
 func describeFile(cfg *Config, ms *core.Membership) client.NodeFile {
-	self, others := cfg.Nodes.Find(cfg.Name), len(ms.Voters)
+	self := cfg.Nodes.Find(cfg.Name)
+	others := len(ms.Voters)
 	for _, n := range cfg.Nodes {
 		if !n.Learner && ms.Voter(n.Name) != nil {
 			others--

@@ -59,7 +59,8 @@ func (s *Server) requireCluster(do orderHandler) orderHandler {
 
 // refuse answers an order that has failed, and records it.
 func (s *Server) refuse(w http.ResponseWriter, o guard.Order, status int, why string) {
-	o.Outcome, o.Reason = guard.Failed, why
+	o.Outcome = guard.Failed
+	o.Reason = why
 	s.cfg.Audit.Record(o)
 	http.Error(w, why, status)
 }
@@ -159,7 +160,8 @@ func (s *Server) order(w http.ResponseWriter, r *http.Request, o guard.Order, gi
 		s.cfg.Audit.Record(o)
 		answerOrder(w, OrderState{Done: true})
 	case errors.As(err, new(*replica.Pending)):
-		if o.Outcome = guard.UnderWay; s.newlyUnderWay(o) {
+		o.Outcome = guard.UnderWay
+		if s.newlyUnderWay(o) {
 			s.cfg.Audit.Record(o)
 		}
 		answerOrder(w, OrderState{Waiting: err.Error()})

@@ -132,7 +132,8 @@ func (s *Server) profile(take http.HandlerFunc) orderHandler {
 		ctx, cancel := context.WithTimeout(r.Context(), maxProfile)
 		defer cancel()
 		take(w, r.WithContext(ctx))
-		o.Object, o.Outcome = r.URL.Path, guard.Done
+		o.Object = r.URL.Path
+		o.Outcome = guard.Done
 		s.cfg.Audit.Record(o)
 	}
 }

@@ -38,7 +38,10 @@ func (s *Server) StatusPage(content bool) StatusPage {
 		return state, nil
 	})
 	state := shown.(StatusPage)
-	p.Instance, p.Chain, p.KeyCount, p.ContentDigest = state.Instance, state.Chain, state.KeyCount, state.ContentDigest
+	p.Instance = state.Instance
+	p.Chain = state.Chain
+	p.KeyCount = state.KeyCount
+	p.ContentDigest = state.ContentDigest
 	return p
 }
 
@@ -136,9 +139,13 @@ func orEmpty[T any](list []T) []T {
 
 func (p *StatusPage) protocol(st *replica.ProtocolStatus) {
 	p.QuorumRule = st.Rule.String()
-	p.Version, p.Since, p.Speaks = st.Version, uint64(st.Since), st.Speaks
+	p.Version = st.Version
+	p.Since = uint64(st.Since)
+	p.Speaks = st.Speaks
 	p.Datacentres, p.Waived, p.Differences = orEmpty(st.Datacentres), orEmpty(st.Setting.Waived), orEmpty(st.Differences)
-	p.ChainsCompared, p.DigestsCompared, p.Divergence = st.ChainsCompared, st.DigestsCompared, st.Divergence
+	p.ChainsCompared = st.ChainsCompared
+	p.DigestsCompared = st.DigestsCompared
+	p.Divergence = st.Divergence
 }
 
 func logPage(st *replica.Status) LogPage {
@@ -163,7 +170,8 @@ func (s *Server) statusz(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
-	q, digests := r.URL.Query(), s.maySeeDigests(r)
+	q := r.URL.Query()
+	digests := s.maySeeDigests(r)
 	if digests && !q.Has("brief") {
 		_ = e.Encode(s.StatusPage(q.Has("content"))) // an error means that nobody reads it
 		return

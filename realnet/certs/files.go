@@ -80,15 +80,18 @@ func (f *Files) reread() {
 	next := *f.state.Load()
 	defer f.state.Store(&next)
 	c, err := f.paths.read()
-	if next.ignored = err; err != nil || c == next.content {
+	next.ignored = err
+	if err != nil || c == next.content {
 		return
 	}
 	b, err := f.paths.parse(c)
 	if err == nil && next.bundle.Check(f.node) == nil {
 		err = b.Check(f.node)
 	}
-	if next.ignored = err; err == nil {
-		next.bundle, next.content = b, c
+	next.ignored = err
+	if err == nil {
+		next.bundle = b
+		next.content = c
 	}
 }
 

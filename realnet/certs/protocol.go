@@ -103,7 +103,8 @@ func ParseSuites(list string) ([]uint16, error) {
 			chosen = append(without(chosen, matching(word)), matching(word)...)
 		}
 	}
-	if chosen = without(chosen, banned); len(chosen) == 0 {
+	chosen = without(chosen, banned)
+	if len(chosen) == 0 {
 		return nil, fmt.Errorf("it selects none of the cipher suites that there are, such as %s and %s", suites[0].name, suites[len(suites)-1].name)
 	}
 	return chosen, nil

@@ -126,7 +126,8 @@ func New(cfg Config) (*Client, error) {
 			return nil, err
 		}
 	}
-	c.finder.client, c.directory.client = c, c
+	c.finder.client = c
+	c.directory.client = c
 	return c, nil
 }
 

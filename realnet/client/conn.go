@@ -167,7 +167,8 @@ func (c *conn) writeLoop(first []byte) {
 			c.onWriteError(fmt.Errorf("writing: %w", err))
 			return
 		}
-		if buf = buf[:0]; cap(buf) > 1<<20 {
+		buf = buf[:0]
+		if cap(buf) > 1<<20 {
 			buf = nil
 		}
 	}
@@ -369,7 +370,9 @@ func (c *conn) deliver(k *call, reply wire.Reply) bool {
 	k.reply = reply
 	refused := closes && refusesPipeline(reply.Err.Code, first)
 	if refused && reply.Err.Code == command.CodeGoingDown {
-		k.err, k.sent = reply.Err, false // said before it looked at the request
+		// said before it looked at the request
+		k.err = reply.Err
+		k.sent = false
 	}
 	close(k.done)
 	switch {
@@ -406,7 +409,8 @@ func (c *conn) end(err error) {
 		c.err = err
 	}
 	sent, queue := c.sent, c.queue
-	c.sent, c.queue = nil, nil
+	c.sent = nil
+	c.queue = nil
 	close(c.done)
 	c.mu.Unlock()
 	_ = c.nc.Close() // nothing is left to be said

@@ -107,7 +107,8 @@ func (d *directory) apply(m *Membership) {
 
 // addMember notes a member and its addresses. The caller holds mu.
 func (d *directory) addMember(m *Member) {
-	n, addresses := d.find(m.Name), m.Addresses()
+	n := d.find(m.Name)
+	addresses := m.Addresses()
 	if n == nil {
 		if len(addresses) == 0 || m.Name == "" {
 			return

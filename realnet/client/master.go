@@ -95,7 +95,8 @@ func (f *finder) run(r *round) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.master, f.lastRoundFailed = r.master, r.master == nil
+	f.master = r.master
+	f.lastRoundFailed = r.master == nil
 	f.round = nil
 	close(r.done)
 }

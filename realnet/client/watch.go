@@ -186,7 +186,9 @@ func (w *watching) follow(ctx context.Context, n *node) (served bool, err error)
 			return served, w.explain(reply.Err, err, served)
 		}
 		if !served {
-			w.last, w.attempts, w.rounds = n, attemptLog{op: wire.OpWatch, key: w.prefix}, 0
+			w.last = n
+			w.attempts = attemptLog{op: wire.OpWatch, key: w.prefix}
+			w.rounds = 0
 			w.client.directory.startPolling(n)
 		}
 		in.patience = time.Duration(reply.Count)*time.Millisecond + cfg.DialTimeout

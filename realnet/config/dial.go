@@ -39,7 +39,8 @@ func (c *Config) borrowCertificate() {
 	}
 	for _, n := range c.Nodes {
 		if _, err := os.Stat(n.TLSKey); err == nil {
-			c.TLS.Cert, c.TLS.Key = n.TLSCert, n.TLSKey
+			c.TLS.Cert = n.TLSCert
+			c.TLS.Key = n.TLSKey
 			return
 		}
 	}

@@ -34,7 +34,8 @@ func OpenText(path string) (*Text, error) {
 
 // Set gives an option of an existing section a value: where it stands, or behind the section's last entry.
 func (t *Text) Set(section, key, value string) {
-	s, line := t.Section(section), key+" = "+value+"\n"
+	s := t.Section(section)
+	line := key + " = " + value + "\n"
 	e, present := s.Lookup(key)
 	if !present {
 		t.lines[t.lastLine(s.Entries[len(s.Entries)-1])] += line

@@ -61,12 +61,14 @@ func Open(location string) (*File, error) {
 	}
 	f, err := os.Open(path)
 	if err != nil {
-		cause, next := err.Error(), "give the configuration file with --config"
+		cause := err.Error()
+		next := "give the configuration file with --config"
 		switch {
 		case errors.Is(err, os.ErrNotExist):
 			cause = "no such file"
 		case errors.Is(err, os.ErrPermission):
-			cause, next = "this user may not read it", "let him (chmod o+r, and o+x for the directories above), or start this as its owner"
+			cause = "this user may not read it"
+			next = "let him (chmod o+r, and o+x for the directories above), or start this as its owner"
 		}
 		return nil, &Error{File: path, Cause: cause, Next: next, Code: ExitSyntax}
 	}

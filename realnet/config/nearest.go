@@ -3,10 +3,13 @@ package config
 // nearest returns the candidate that one most likely meant by word, or "" if
 // none is near.
 func nearest(word string, candidates []string) string {
-	best, bestCost := "", 3 // at most two edits
+	// at most two edits
+	best := ""
+	bestCost := 3
 	for _, c := range candidates {
 		if cost := distance(word, c); cost < bestCost && cost*2 < len(word)+1 {
-			best, bestCost = c, cost
+			best = c
+			bestCost = cost
 		}
 	}
 	return best
@@ -36,7 +39,8 @@ func distance(a, b string) int {
 				row[j] = min(row[j], before[j-2]+1)
 			}
 		}
-		before, above = above, row
+		before = above
+		above = row
 	}
 	return above[len(b)]
 }

@@ -64,7 +64,8 @@ func (l *loader) nodeStore(n *Node, s, global *Section) {
 
 // roles reads which nodes may become master, and the quorum rule.
 func (l *loader) roles(cfg *Config, global *Section) {
-	master, preferred := l.string(global, "master"), l.list(global, "preferred_masters")
+	master := l.string(global, "master")
+	preferred := l.list(global, "preferred_masters")
 	for _, name := range preferred {
 		if cfg.Node(name) == nil {
 			l.warn(l.line(global, "preferred_masters"), "preferred_masters: there is no node %s", name)
@@ -80,7 +81,8 @@ func (l *loader) roles(cfg *Config, global *Section) {
 		cfg.Master = master
 	}
 	cfg.StableFor = l.duration(global, "preferred_stable_for", time.Millisecond, 24*time.Hour)
-	if cfg.ReadOnly = l.bool(global, "readonly"); cfg.ReadOnly && (master != "" || len(preferred) > 0) {
+	cfg.ReadOnly = l.bool(global, "readonly")
+	if cfg.ReadOnly && (master != "" || len(preferred) > 0) {
 		l.warn(l.line(global, "readonly"), "readonly has no effect beside a master option, as in Arakoon: updates are NOT refused")
 		cfg.ReadOnly = false
 	}

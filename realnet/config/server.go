@@ -67,10 +67,12 @@ func (l *loader) global() (*Config, *Section) {
 		l.fail(0, ExitSyntax, "there is no section [global]", "add it, with cluster and cluster_id")
 		return nil, nil
 	}
-	if cfg.ClusterID = l.string(global, "cluster_id"); cfg.ClusterID == "" {
+	cfg.ClusterID = l.string(global, "cluster_id")
+	if cfg.ClusterID == "" {
 		l.fail(global.Line, ExitConfig, "config has no cluster_id", "add cluster_id = … to section [global]")
 	}
-	if cfg.ClusterIncarnation = l.string(global, "cluster_incarnation"); cfg.ClusterIncarnation != "" && !incarnation.MatchString(cfg.ClusterIncarnation) {
+	cfg.ClusterIncarnation = l.string(global, "cluster_incarnation")
+	if cfg.ClusterIncarnation != "" && !incarnation.MatchString(cfg.ClusterIncarnation) {
 		l.fail(l.line(global, "cluster_incarnation"), ExitConfig, fmt.Sprintf("cluster_incarnation = %s: it has 8 digits, 0 to 9 and a to f", cfg.ClusterIncarnation),
 			"copy the line that arakoon status prints, or remove this one until the cluster has been founded")
 	}
@@ -121,7 +123,8 @@ func (l *loader) timing(cfg *Config, global *Section) {
 	if s := l.int(global, "lease_period", 1, int64(core.MaxLease/time.Second)); s > 0 {
 		cfg.LeasePeriod = time.Duration(s) * time.Second
 	}
-	low, high := core.MinLease.Milliseconds(), core.MaxLease.Milliseconds()
+	low := core.MinLease.Milliseconds()
+	high := core.MaxLease.Milliseconds()
 	if ms := l.int(global, "lease_period_ms", low, high); ms > 0 {
 		cfg.LeasePeriod = time.Duration(ms) * time.Millisecond
 	}
@@ -129,7 +132,8 @@ func (l *loader) timing(cfg *Config, global *Section) {
 
 // address reads what clients need of a node.
 func (l *loader) address(n *Node, s *Section) {
-	if n.IPs = l.list(s, "ip"); len(n.IPs) == 0 {
+	n.IPs = l.list(s, "ip")
+	if len(n.IPs) == 0 {
 		l.missing(s, "ip")
 	}
 	for _, ip := range n.IPs {
@@ -163,7 +167,8 @@ func (l *loader) node(n *Node, global *Section) {
 	n.MessagingPort = l.port(s, "messaging_port")
 	n.EtcdProgress = time.Duration(l.int(s, "etcd_progress_ms", 100, 3_600_000)) * time.Millisecond
 	n.Datacentre = l.string(s, "datacentre")
-	if n.Home = l.string(s, "home"); n.Home == "" {
+	n.Home = l.string(s, "home")
+	if n.Home == "" {
 		l.missing(s, "home")
 	}
 	l.dirs(n, s)
@@ -175,7 +180,8 @@ func (l *loader) node(n *Node, global *Section) {
 	n.LogLevel = l.level(s, "log_level")
 	l.sinks(n, s)
 	l.componentLevels(n, s)
-	if n.CrashLogs = l.list(s, "crash_log_sinks"); len(n.CrashLogs) == 0 {
+	n.CrashLogs = l.list(s, "crash_log_sinks")
+	if len(n.CrashLogs) == 0 {
 		n.CrashLogs = []string{filepath.Join(n.LogDir, n.Name)}
 	}
 	n.Reporting = time.Duration(cmp.Or(l.int(s, "reporting", 1, 1<<31-1), 300)) * time.Second

@@ -56,7 +56,8 @@ func (c *Config) nodesHaveCertificates() bool {
 func (l *loader) protocol(global *Section) (p certs.Protocol) {
 	if v := l.string(global, "tls_version"); v != "" {
 		var ok bool
-		if p.MinVersion, ok = certs.ParseVersion(v); !ok {
+		p.MinVersion, ok = certs.ParseVersion(v)
+		if !ok {
 			l.fail(l.line(global, "tls_version"), ExitConfig, `Invalid "tls_version" setting`, "write 1.0, 1.1, 1.2 or 1.3")
 		}
 	}

@@ -65,9 +65,11 @@ func (a *share) clear(ended bool) {
 
 // set changes the count. The caller holds mu.
 func (a *share) set(bytes int) {
-	b, wasLarge := a.budget, a.bytes > sparedBytes
+	b := a.budget
+	wasLarge := a.bytes > sparedBytes
 	b.used.Add(int64(max(bytes, sparedBytes) - max(a.bytes, sparedBytes)))
-	if a.bytes = bytes; wasLarge == (bytes > sparedBytes) {
+	a.bytes = bytes
+	if wasLarge == (bytes > sparedBytes) {
 		return
 	}
 	b.mu.Lock()

@@ -57,7 +57,8 @@ func (s *Server) register(service grpc.ServiceDesc) {
 			return stream.SendMsg(answer)
 		}})
 	}
-	service.Methods, service.Streams = nil, streams
+	service.Methods = nil
+	service.Streams = streams
 	s.grpc.RegisterService(&service, s)
 }
 
@@ -82,7 +83,8 @@ func (s *Server) intercept(_ any, stream grpc.ServerStream, info *grpc.StreamSer
 
 // beginCall counts a call, and reports whether it is within the limit. endCall must follow either way.
 func (s *Server) beginCall(c *conn) bool {
-	all, own := s.calls.Add(1), c.countCalls(1)
+	all := s.calls.Add(1)
+	own := c.countCalls(1)
 	return all <= int64(s.cfg.Limits.Watchers) || own <= sparedCalls
 }
 

@@ -55,7 +55,8 @@ func (s *Server) member(name string) backend.Member {
 // Status describes this node.
 func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
 	counters, err := s.counters(ctx)
-	st, store := s.node.Status(), s.node.StoreStats()
+	st := s.node.Status()
+	store := s.node.StoreStats()
 	response := &pb.StatusResponse{Header: s.header(counters.Revision), Version: etcdVersion, StorageVersion: etcdVersion, Leader: numberOf(st.Master),
 		RaftIndex: uint64(st.Commit), RaftAppliedIndex: uint64(st.Applied), RaftTerm: st.Promised.Round, IsLearner: !st.Voter,
 		DbSize: max(store.Tree.FileBytes, int64(store.Bytes())), DbSizeInUse: int64(store.Bytes()), DowngradeInfo: &pb.DowngradeInfo{}}
@@ -121,18 +122,21 @@ func (s *Server) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.D
 
 // HashKV returns a checksum of all keys as they were at a revision. Unlike etcd's it leaves history out.
 func (s *Server) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVResponse, error) {
-	response, all := &pb.HashKVResponse{HashRevision: r.Revision}, mvcc.Range{Span: mvcc.Span{Key: "\x00", End: mvcc.NoEnd}, Revision: r.Revision}
+	response := &pb.HashKVResponse{HashRevision: r.Revision}
+	all := mvcc.Range{Span: mvcc.Span{Key: "\x00", End: mvcc.NoEnd}, Revision: r.Revision}
 	err := s.eachPage(ctx, all, r.Revision <= 0, func(page mvcc.Result, _ bool) error {
 		for _, e := range page.Entries {
 			response.Hash = checksum(response.Hash, e)
 		}
-		if response.Header = s.header(page.Revision); r.Revision <= 0 {
+		response.Header = s.header(page.Revision)
+		if r.Revision <= 0 {
 			response.HashRevision = page.Revision
 		}
 		return nil
 	})
 	counters, countersErr := s.counters(ctx)
-	if response.CompactRevision = counters.Compacted; counters.Compacted == 0 {
+	response.CompactRevision = counters.Compacted
+	if counters.Compacted == 0 {
 		response.CompactRevision = -1
 	}
 	return response, cmp.Or(err, countersErr)

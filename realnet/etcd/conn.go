@@ -62,8 +62,10 @@ func (s *Server) newConn(nc net.Conn) *conn {
 	c.ctx, c.end = context.WithCancel(s.ctx)
 	s.connections.Add(1)
 	context.AfterFunc(c.ctx, func() { s.connections.Add(-1) })
-	c.requests.budget, c.requests.evict = s.requests, c.evict
-	c.answers.budget, c.answers.evict = s.answers, c.evict
+	c.requests.budget = s.requests
+	c.requests.evict = c.evict
+	c.answers.budget = s.answers
+	c.answers.evict = c.evict
 	return c
 }
 
@@ -107,7 +109,8 @@ func (c *conn) evict() {
 func (c *conn) countCalls(n int) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.calls += n; c.calls == 0 {
+	c.calls += n
+	if c.calls == 0 {
 		c.requests.clear(false) // what is left belonged to calls that were given up
 	}
 	return c.calls
@@ -118,7 +121,8 @@ func (c *conn) countCalls(n int) int {
 func (c *conn) countWork(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.working += n; c.working > 0 {
+	c.working += n
+	if c.working > 0 {
 		c.slot.SetBusy()
 	} else {
 		c.slot.SetIdle()
@@ -160,13 +164,16 @@ type dataCounter struct {
 func (d *dataCounter) count(b []byte) (data int) {
 	for len(b) > 0 {
 		n := min(d.skip, len(b))
-		if d.skip, b = d.skip-n, b[n:]; d.isData {
+		d.skip, b = d.skip-n, b[n:]
+		if d.isData {
 			data += n
 		}
 		n = copy(d.header[d.filled:], b)
-		if d.filled, b = d.filled+n, b[n:]; d.filled == frameHeaderBytes {
+		d.filled, b = d.filled+n, b[n:]
+		if d.filled == frameHeaderBytes {
 			d.skip = int(d.header[0])<<16 | int(d.header[1])<<8 | int(d.header[2])
-			d.filled, d.isData = 0, d.header[3] == dataFrame
+			d.filled = 0
+			d.isData = d.header[3] == dataFrame
 		}
 	}
 	return data

@@ -117,7 +117,8 @@ func deleteResponse(header *pb.ResponseHeader, r mvcc.Result) *pb.DeleteRangeRes
 }
 
 func txnResponse(header *pb.ResponseHeader, t mvcc.Txn, r mvcc.Result) *pb.TxnResponse {
-	response, operations := &pb.TxnResponse{Header: header, Succeeded: r.Succeeded}, t.Else
+	response := &pb.TxnResponse{Header: header, Succeeded: r.Succeeded}
+	operations := t.Else
 	if r.Succeeded {
 		operations = t.Then
 	}

@@ -119,8 +119,10 @@ func (h *hub) poll(ws *watchStream) (marked []*watcher) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, w := range ws.marked {
-		if w.marked = false; ws.watchers[w.id] == w { // else it was cancelled
-			w.quiet, marked = h.index.Poll(w.subscription), append(marked, w)
+		w.marked = false
+		if ws.watchers[w.id] == w { // else it was cancelled
+			w.quiet = h.index.Poll(w.subscription)
+			marked = append(marked, w)
 		}
 	}
 	ws.marked = nil

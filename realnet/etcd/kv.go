@@ -69,7 +69,9 @@ func (s *Server) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingServ
 	send := func(page mvcc.Result, last bool) error {
 		response := &pb.RangeResponse{Kvs: each(page.Entries, keyValueOf)}
 		if last {
-			response.Header, response.Count, response.More = s.header(page.Revision), page.Count, page.More
+			response.Header = s.header(page.Revision)
+			response.Count = page.Count
+			response.More = page.More
 		}
 		return stream.Send(&pb.RangeStreamResponse{RangeResponse: response})
 	}
@@ -94,7 +96,8 @@ const (
 func (s *Server) eachPage(ctx context.Context, q mvcc.Range, serializable bool, visit func(page mvcc.Result, last bool) error) error {
 	var revision, count int64
 	for left, keys := q.Limit, int64(pageKeys); ; serializable = true {
-		if q.Limit = keys; left > 0 {
+		q.Limit = keys
+		if left > 0 {
 			q.Limit = min(keys, left)
 		}
 		page, err := s.readPage(ctx, q, serializable)
@@ -105,11 +108,14 @@ func (s *Server) eachPage(ctx context.Context, q mvcc.Range, serializable bool, 
 			return err
 		}
 		if revision == 0 {
-			if revision, count = page.Revision, page.Count; q.Revision <= 0 {
+			revision, count = page.Revision, page.Count
+			if q.Revision <= 0 {
 				q.Revision = revision
 			}
 		}
-		page.Revision, page.Count, left = revision, count, left-int64(len(page.Entries))
+		page.Revision = revision
+		page.Count = count
+		left -= int64(len(page.Entries))
 		last := !page.More || left == 0
 		if err := visit(page, last); err != nil || last {
 			return err

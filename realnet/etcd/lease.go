@@ -57,7 +57,8 @@ func (s *Server) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 		}
 		ctx, cancel := context.WithTimeout(stream.Context(), s.callTimeout())
 		response, err := atMaster(ctx, s, keepAliveMethod, r, s.keepAlive)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return refusalOfRead(err)
 		}
 		if err := stream.Send(response); err != nil {

@@ -133,7 +133,8 @@ func (l *link) carry(client *grpc.ClientConn) error {
 	if err == nil {
 		err = l.server.checkGreeting(stream)
 	}
-	if slow.Stop(); err != nil {
+	slow.Stop()
+	if err != nil {
 		return err
 	}
 	l.server.wg.Go(func() { l.send(stream) })
@@ -189,7 +190,8 @@ func (l *link) dial(ctx context.Context, _ string) (nc net.Conn, err error) {
 	for _, address := range addresses {
 		try, cancel := context.WithTimeout(ctx, cfg.LeasePeriod/time.Duration(len(addresses)))
 		nc, err = cfg.Dialer.Dial(try, l.node, address)
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			guard.SetUserTimeout(nc, 2*cfg.LeasePeriod)
 			return nc, nil
 		}

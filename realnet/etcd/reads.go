@@ -100,7 +100,8 @@ func (s *Server) askQuestions() {
 	for r := &s.readIndexes; ; {
 		r.mu.Lock()
 		q := r.next
-		r.next, r.asking = nil, q != nil
+		r.next = nil
+		r.asking = q != nil
 		r.mu.Unlock()
 		if q == nil {
 			return
@@ -108,7 +109,8 @@ func (s *Server) askQuestions() {
 		ctx, cancel := context.WithTimeout(context.WithValue(s.ctx, callerKey{}, &caller{}), s.callTimeout())
 		answer, err := atMaster(ctx, s, readIndexMethod, &emptypb.Empty{}, s.ownReadIndex)
 		cancel()
-		q.index, q.err = core.Instance(answer.GetValue()), err
+		q.index = core.Instance(answer.GetValue())
+		q.err = err
 		close(q.answered)
 	}
 }

@@ -64,20 +64,25 @@ func receiveRelayed(stream interface{ RecvMsg(any) error }) (r relayed, err erro
 	if err := stream.RecvMsg(&message); err != nil {
 		return r, err
 	}
-	b, n, code := message.Value, 0, uint64(0)
+	b := message.Value
+	n := 0
+	code := uint64(0)
 	for _, number := range []*uint64{&r.id, &code, &r.instance} {
-		if *number, n = protowire.ConsumeVarint(b); n < 0 {
+		*number, n = protowire.ConsumeVarint(b)
+		if n < 0 {
 			return r, errMalformed
 		}
 		b = b[n:]
 	}
 	for _, text := range []*string{&r.method, &r.text} {
-		if *text, n = protowire.ConsumeString(b); n < 0 {
+		*text, n = protowire.ConsumeString(b)
+		if n < 0 {
 			return r, errMalformed
 		}
 		b = b[n:]
 	}
-	r.code, r.body = codes.Code(code), b
+	r.code = codes.Code(code)
+	r.body = b
 	return r, nil
 }
 
@@ -110,7 +115,8 @@ func (s *Server) serveLink(stream grpc.ServerStream) error {
 		if err != nil {
 			return err
 		}
-		if c.requests.adjust(len(r.body)); s.beginCall(c) {
+		c.requests.adjust(len(r.body))
+		if s.beginCall(c) {
 			running.Go(func() { serve(r) })
 		} else {
 			serve(r) // and receive nothing meanwhile
@@ -134,7 +140,8 @@ func (s *Server) answerRelayed(ctx context.Context, trusted bool, r relayed) *wr
 }
 
 func (s *Server) serveRelayed(ctx context.Context, trusted bool, r relayed) (any, error) {
-	own, method := callerOf(ctx), s.methods[r.method]
+	own := callerOf(ctx)
+	method := s.methods[r.method]
 	switch {
 	case method == nil:
 		return nil, status.Errorf(codes.Unimplemented, "arakoon: the master's build has no method %.64q", r.method)

@@ -78,7 +78,8 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 	s.methods = map[string]grpc.MethodHandler{readIndexMethod: methodOf(s.ownReadIndex), keepAliveMethod: methodOf(s.keepAlive)}
 	s.grpc = grpc.NewServer(s.options()...)
 	check := health.Health_ServiceDesc // without the two methods that etcd's clients don't call
-	check.HandlerType, check.Streams = (*any)(nil), nil
+	check.HandlerType = (*any)(nil)
+	check.Streams = nil
 	check.Methods = []grpc.MethodDesc{{MethodName: "Check", Handler: methodOf(s.Check)}}
 	for _, service := range []grpc.ServiceDesc{pb.KV_ServiceDesc, pb.Watch_ServiceDesc, pb.Lease_ServiceDesc, pb.Cluster_ServiceDesc,
 		pb.Maintenance_ServiceDesc, check, relayService} {

@@ -55,7 +55,8 @@ func (all methodMeters) begin(method string) (*methodMeter, time.Time) {
 
 // end takes the error that the client gets. If that has left, as watchers do, it is no failure of the node.
 func (m *methodMeter) end(ctx context.Context, began time.Time, err error) {
-	code, took := status.Code(err), time.Since(began)
+	code := status.Code(err)
+	took := time.Since(began)
 	if err != nil && ctx.Err() != nil {
 		code = status.FromContextError(ctx.Err()).Code()
 	}

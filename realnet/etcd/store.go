@@ -88,7 +88,8 @@ func (s *Server) authorize(ctx context.Context, request mvcc.Request) (denial er
 			return err
 		}
 		denial = cmp.Or(view.CheckRevised(callerOf(ctx).user, request), view.CheckLeases(callerOf(ctx).user, request))
-		if view.Release(); denial == nil {
+		view.Release()
+		if denial == nil {
 			break
 		}
 	}

@@ -18,7 +18,8 @@ func isSmall(marked []*watcher, space mvcc.Reader) bool {
 	for _, w := range marked {
 		trial := w.Watcher
 		batch, err := trial.Next(&smallValues{Reader: space}, w.quiet, left)
-		if left -= proto.Size(&pb.WatchResponse{Events: each(batch.Events, eventOf)}); err != nil || left <= 0 || batch.More {
+		left -= proto.Size(&pb.WatchResponse{Events: each(batch.Events, eventOf)})
+		if err != nil || left <= 0 || batch.More {
 			return false
 		}
 	}

@@ -63,12 +63,16 @@ func (ws *watchStream) create(r *pb.WatchCreateRequest) (*pb.WatchResponse, erro
 	if err != nil {
 		return nil, err
 	}
-	w, response := newWatcher(r), &pb.WatchResponse{Header: ws.server.header(counters.Revision), Created: true}
-	if w.compactedAtStart = counters.Compacted; r.StartRevision == 0 {
+	w := newWatcher(r)
+	response := &pb.WatchResponse{Header: ws.server.header(counters.Revision), Created: true}
+	w.compactedAtStart = counters.Compacted
+	if r.StartRevision == 0 {
 		w.Cursor = counters.Revision
 	}
-	if response.CancelReason = ws.admit(w, r, view, space); response.CancelReason != "" {
-		response.WatchId, response.Canceled = noWatcher, true
+	response.CancelReason = ws.admit(w, r, view, space)
+	if response.CancelReason != "" {
+		response.WatchId = noWatcher
+		response.Canceled = true
 	} else {
 		response.WatchId = w.id
 	}
@@ -93,7 +97,8 @@ func (ws *watchStream) admit(w *watcher, r *pb.WatchCreateRequest, view *kvstore
 		for ws.watchers[ws.nextID] != nil {
 			ws.nextID++
 		}
-		w.id, ws.nextID = ws.nextID, ws.nextID+1
+		w.id = ws.nextID
+		ws.nextID++
 	}
 	ws.watchers[w.id] = w
 	return ""
@@ -126,7 +131,8 @@ func (ws *watchStream) next(w *watcher, view *kvstore.View, space mvcc.Reader, m
 	case len(batch.Events) > 0 || w.progressDue && batch.Progress != 0:
 		w.dropCompacted(batch.Events)
 		response = &pb.WatchResponse{Header: ws.server.header(batch.Progress), WatchId: w.id, Events: each(batch.Events, eventOf)}
-		w.toldLately, w.progressDue = len(batch.Events) > 0, false
+		w.toldLately = len(batch.Events) > 0
+		w.progressDue = false
 	}
 	return response, batch, err
 }
@@ -144,9 +150,11 @@ func fragments(whole *pb.WatchResponse) (parts []*pb.WatchResponse) {
 	first, bytes := 0, 0
 	for i, e := range whole.Events {
 		size := proto.Size(e)
-		if bytes += size; bytes > maxRequestBytes && i > first {
+		bytes += size
+		if bytes > maxRequestBytes && i > first {
 			parts = append(parts, &pb.WatchResponse{Header: whole.Header, WatchId: whole.WatchId, Events: whole.Events[first:i], Fragment: true})
-			first, bytes = i, size
+			first = i
+			bytes = size
 		}
 	}
 	whole.Events = whole.Events[first:]

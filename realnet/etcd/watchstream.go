@@ -58,9 +58,11 @@ func (s *Server) Watch(stream pb.Watch_WatchServer) error {
 }
 
 func (ws *watchStream) run() (err error) {
-	requests, failed := make(chan *pb.WatchRequest), make(chan error, 1)
+	requests := make(chan *pb.WatchRequest)
+	failed := make(chan error, 1)
 	ws.server.wg.Go(func() { failed <- ws.receive(requests) })
-	progress, checks := time.NewTicker(cmp.Or(ws.server.cfg.ProgressPeriod, defaultProgressPeriod)), time.NewTicker(ws.server.cfg.LeasePeriod)
+	progress := time.NewTicker(cmp.Or(ws.server.cfg.ProgressPeriod, defaultProgressPeriod))
+	checks := time.NewTicker(ws.server.cfg.LeasePeriod)
 	defer progress.Stop()
 	defer checks.Stop()
 	for err == nil {
@@ -138,7 +140,8 @@ func (ws *watchStream) signal() {
 // markLocked puts a watcher into the next round. The caller holds hub.mu.
 func (ws *watchStream) markLocked(w *watcher) {
 	if !w.marked {
-		w.marked, ws.marked = true, append(ws.marked, w)
+		w.marked = true
+		ws.marked = append(ws.marked, w)
 		ws.signal()
 	}
 }
@@ -215,11 +218,13 @@ func (ws *watchStream) read(marked []*watcher, onlySmall bool) (responses []*pb.
 	var again []*watcher
 	var batch mvcc.Batch
 	for left := roundBytes; left > 0 && len(marked) > 0; marked = marked[1:] {
-		w, response := marked[0], (*pb.WatchResponse)(nil)
+		w := marked[0]
+		response := (*pb.WatchResponse)(nil)
 		if response, batch, err = ws.next(w, view, space, left); err != nil {
 			return nil, err
 		}
-		if left -= proto.Size(response); response != nil && w.fragment {
+		left -= proto.Size(response)
+		if response != nil && w.fragment {
 			responses = append(responses, fragments(response)...)
 		} else if response != nil {
 			responses = append(responses, response)
@@ -228,7 +233,8 @@ func (ws *watchStream) read(marked []*watcher, onlySmall bool) (responses []*pb.
 			again = append(again, w)
 		}
 	}
-	if again = append(marked, again...); len(again) > 0 {
+	again = append(marked, again...)
+	if len(again) > 0 {
 		ws.server.hub.schedule(ws, again...)
 		return responses, nil
 	}
@@ -263,7 +269,8 @@ func (ws *watchStream) send(responses []*pb.WatchResponse) (err error) {
 		answers.adjust(size)
 	}
 	for i, r := range responses {
-		if answers.adjust(-sizes[i]); err == nil {
+		answers.adjust(-sizes[i])
+		if err == nil {
 			err = ws.stream.Send(r)
 		}
 		responses[i] = nil

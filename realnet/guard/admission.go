@@ -93,7 +93,8 @@ func originName(p netip.Prefix) string {
 // Acquire gives a connection a slot, or returns false. If another connection gets the slot before
 // Release, evict is called; it must close the connection and must not block.
 func (a *Admission) Acquire(p *Slot, from net.Addr, evict func()) bool {
-	p.admission, p.evict = a, evict
+	p.admission = a
+	p.evict = evict
 	p.SetIdle()
 	switch loser := a.add(p, originOf(from)); loser {
 	case nil:
@@ -118,7 +119,8 @@ func (a *Admission) LogValue() slog.Value {
 func (a *Admission) add(p *Slot, from netip.Prefix) (loser *Slot) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if p.origin = a.origins[from]; p.origin == nil {
+	p.origin = a.origins[from]
+	if p.origin == nil {
 		p.origin = &origin{address: from, trusted: a.trusted[from]}
 		a.origins[from] = p.origin
 	}
@@ -171,7 +173,8 @@ func (p *Slot) Trust() {
 		}
 		delete(a.trusted, other)
 	}
-	a.trusted[p.origin.address], p.origin.trusted = true, true
+	a.trusted[p.origin.address] = true
+	p.origin.trusted = true
 }
 
 // Spared reports whether the connection's origin is trusted, and holds no large part of the slots.
@@ -187,7 +190,8 @@ func (a *Admission) remove(p *Slot) {
 		return // it had to go before
 	}
 	delete(a.open, p)
-	if p.origin.slots--; p.origin.slots == 0 {
+	p.origin.slots--
+	if p.origin.slots == 0 {
 		delete(a.origins, p.origin.address)
 	}
 }
@@ -236,7 +240,8 @@ func (a *Admission) Stats() PortStats {
 	p := PortStats{Open: len(a.open), Slots: a.capacity, Displaced: a.displaced, Refused: a.refused}
 	for address, h := range a.origins { // the order decides only between equals
 		if h.slots > p.TopOriginOpen {
-			p.TopOrigin, p.TopOriginOpen = originName(address), h.slots
+			p.TopOrigin = originName(address)
+			p.TopOriginOpen = h.slots
 		}
 	}
 	return p

@@ -81,7 +81,8 @@ func (a *Audit) count(k auditKey) (leftOut int, ok bool) {
 		a.minute = now
 		clear(a.counts)
 	}
-	if a.counts[k]++; a.counts[k] > auditLines {
+	a.counts[k]++
+	if a.counts[k] > auditLines {
 		a.left[k]++
 		return 0, false
 	}

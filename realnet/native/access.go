@@ -131,7 +131,8 @@ func (s *session) auditedUpdate(r *wire.Request, verb, object string) bool {
 	}
 	c, alive := s.newCall(r)
 	if c != nil {
-		s.batch, s.batchBytes = append(s.batch, c), len(c.Update)
+		s.batch = append(s.batch, c)
+		s.batchBytes = len(c.Update)
 		alive = s.submitUpdates() && s.waitIdle()
 		s.failure = s.outcome(c)
 	}

@@ -96,7 +96,8 @@ func (b *budget) acquire(s *session, n int) error {
 	}
 	for !b.tryAcquire(s, n) {
 		b.mu.Lock()
-		victim, released := b.reclaim(time.Now()), b.released
+		victim := b.reclaim(time.Now())
+		released := b.released
 		b.mu.Unlock()
 		if victim != nil {
 			victim.kill()
@@ -171,8 +172,10 @@ func (b *budget) releaseLocked(s *session, n int) {
 		return
 	}
 	n = min(n, h.bytes)
-	h.bytes, h.since = h.bytes-n, time.Now()
-	if b.reservations[s] = h; h.bytes == 0 {
+	h.bytes -= n
+	h.since = time.Now()
+	b.reservations[s] = h
+	if h.bytes == 0 {
 		delete(b.reservations, s)
 	}
 	b.available += n

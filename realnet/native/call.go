@@ -136,18 +136,21 @@ func DeliverAnswers(answers []replica.Answer) {
 			continue
 		}
 		s := c.session
-		if c.answerBytes = answerSize(&answers[i]); c.answerBytes > 0 {
+		c.answerBytes = answerSize(&answers[i])
+		if c.answerBytes > 0 {
 			s.service.backlogBudget.force(s, c.answerBytes)
 		}
 		s.settle(c, answers[i])
 		if !s.touched {
 			s.touched = true
-			s.next, touched = touched, s
+			s.next = touched
+			touched = s
 		}
 	}
 	for s, n := touched, 0; s != nil; n++ {
 		next := s.next
-		s.touched, s.next = false, nil
+		s.touched = false
+		s.next = nil
 		if n >= maxDirectWrites || !s.answerAtRest() {
 			s.wakeWriter()
 		}
@@ -164,10 +167,13 @@ func (s *session) settle(c *Call, a replica.Answer) {
 
 // settleLocked is settle with mu held.
 func (s *session) settleLocked(c *Call, a replica.Answer) {
-	c.answer, c.done = a, true
+	c.answer = a
+	c.done = true
 	switch {
 	case c.Update != nil:
-		c.size, c.Update = len(c.Update), nil // it may wait long for those before it
+		// it may wait long for those before it
+		c.size = len(c.Update)
+		c.Update = nil
 		s.service.fairQueue.leave(c.cost)
 		s.pipeline.Settle(c.position, c.pending() == nil && c.result().Code.Closes())
 		if s.dead {

@@ -41,13 +41,17 @@ func (x *series) merge(y *series) {
 	d := y.avg - x.avg
 	x.m2 += y.m2 + d*d*float64(x.n)*float64(y.n)/float64(n)
 	x.avg += d * float64(y.n) / float64(n)
-	x.min, x.max, x.n = min(x.min, y.min), max(x.max, y.max), n
+	x.min = min(x.min, y.min)
+	x.max = max(x.max, y.max)
+	x.n = n
 }
 
 func (x *series) field(name string) wire.Field {
 	least, variance := math.MaxFloat64, 0.0
 	if x.n > 0 {
-		least, variance = x.min, x.m2/float64(x.n-1) // NaN after the first, as in the OCaml server
+		// NaN after the first, as in the OCaml server
+		least = x.min
+		variance = x.m2 / float64(x.n-1)
 	}
 	return wire.List(name, wire.Int32("n", int32(min(x.n, math.MaxInt32))), wire.Float("min", least), wire.Float("max", x.max),
 		wire.Float("m2", x.m2), wire.Float("avg", x.avg), wire.Float("var", variance))
@@ -154,7 +158,8 @@ func (t *counters) merge(u *counters) {
 func (t *counters) beginPeriod() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.times, t.sizes = [timedKinds]series{}, [sizeKinds]series{}
+	t.times = [timedKinds]series{}
+	t.sizes = [sizeKinds]series{}
 }
 
 func (t *counters) observe(kind int, took time.Duration) {

@@ -83,7 +83,8 @@ func (l *eventLoop) serve(s *session) bool {
 		}
 		s.consumed += n
 	}
-	s.buf, s.consumed = s.buf[:0], 0
+	s.buf = s.buf[:0]
+	s.consumed = 0
 	s.servedAtRest++
 	return s.replyAtRest() && s.bestLoop() == l
 }

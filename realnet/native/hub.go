@@ -84,7 +84,8 @@ func (h *hub) advance() {
 	f := h.backend.Reads().Freshness()
 	h.index.Advance(h.backend.History(), f.Applied)
 	if policy := h.backend.Policy(); policy != h.policy || f.Doubts != h.doubts {
-		h.policy, h.doubts = policy, f.Doubts
+		h.policy = policy
+		h.doubts = f.Doubts
 		for w := range h.all {
 			signal(w.wake)
 		}
@@ -137,7 +138,8 @@ type WatchStats struct {
 
 // WatchStats describes the watchers as they are now.
 func (v *Service) WatchStats() WatchStats {
-	kept, now := v.backend.History(), v.backend.Clock()
+	kept := v.backend.History()
+	now := v.backend.Clock()
 	st := WatchStats{Limit: v.cfg.Limits.Watchers, KeptInstances: uint64(kept.Through - kept.Base), Stalled: v.stalledWatchers.Load()}
 	v.hub.mu.Lock()
 	defer v.hub.mu.Unlock()

@@ -128,7 +128,8 @@ func orderError(err error) error {
 func (s *session) collapse(keep int) bool {
 	began := time.Now()
 	news := s.startCollapse(keep)
-	announced, told := false, 0
+	announced := false
+	told := 0
 	for {
 		var c collapseState
 		select {
@@ -167,7 +168,8 @@ func (s *session) collapseIntoHead(began time.Time) bool {
 		}
 	}
 	err := s.service.backend.WriteHead(s.closed, func(part float64) {
-		if tell(min(int(part*headSteps), headSteps-1)); !s.flushReplies() {
+		tell(min(int(part*headSteps), headSteps-1))
+		if !s.flushReplies() {
 			s.kill()
 		}
 	})
@@ -198,7 +200,11 @@ func (s *session) startCollapse(keep int) <-chan collapseState {
 		news <- now
 	}
 	s.service.backend.Collapse(keep, func(p replica.Progress) { now.progress = &p; tell() },
-		func(err error) { now.ended, now.err = true, err; tell() })
+		func(err error) {
+			now.ended = true
+			now.err = err
+			tell()
+		})
 	return news
 }
 

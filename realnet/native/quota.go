@@ -28,8 +28,10 @@ type quota struct {
 // wait for memory or a slot, and returns false if the read must stop.
 func (r *quota) charge(n int) bool {
 	r.session.yield(1)
-	if r.visited++; n == kvstore.Passing {
-		r.visited, n = r.visited+kvstore.LongWalk, 0
+	r.visited++
+	if n == kvstore.Passing {
+		r.visited += kvstore.LongWalk
+		n = 0
 	}
 	if r.err == nil {
 		r.err = r.acquireSlot()
@@ -177,7 +179,8 @@ const (
 
 // yield counts the reader's work, and yields the processor every yieldSteps.
 func (s *session) yield(steps int) {
-	if s.steps += steps; s.steps >= yieldSteps {
+	s.steps += steps
+	if s.steps >= yieldSteps {
 		s.steps = 0
 		runtime.Gosched()
 	}

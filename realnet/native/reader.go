@@ -145,7 +145,8 @@ func (s *session) setReceiving(on bool) (ended bool) {
 
 // setReceivingLocked is setReceiving for a caller that holds mu.
 func (s *session) setReceivingLocked(on bool) {
-	if s.receiving = on; on && s.queued == 0 {
+	s.receiving = on
+	if on && s.queued == 0 {
 		s.slot.KeepIdle()
 	} else {
 		s.slot.SetBusy()

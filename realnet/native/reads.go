@@ -86,7 +86,8 @@ func (s *session) acquireViews(views *readViews, run []wire.Request) bool {
 	views.acquired = true
 	consistent := s.service.needsLease
 	if slices.ContainsFunc(run, consistent) {
-		if views.consistent, views.refusal = s.leasedView(); views.consistent == nil && views.refusal == nil {
+		views.consistent, views.refusal = s.leasedView()
+		if views.consistent == nil && views.refusal == nil {
 			return false
 		}
 	}
@@ -94,7 +95,8 @@ func (s *session) acquireViews(views *readViews, run []wire.Request) bool {
 		return true
 	}
 	var busy *command.Error
-	if views.local, views.applied, busy = s.localView(); views.local == nil && busy == nil {
+	views.local, views.applied, busy = s.localView()
+	if views.local == nil && busy == nil {
 		return false
 	}
 	if busy != nil { // the mailbox is full, or this node is a witness
@@ -199,7 +201,8 @@ func (s *session) abandon(c *Call) {
 func (s *session) appendAnswer(op wire.Op, a command.Answer, writing func()) bool {
 	s.replies = wire.StreamAnswer(s.replies, op, a, func(b []byte) []byte {
 		writing()
-		if s.replies = b; !s.flushReplies() {
+		s.replies = b
+		if !s.flushReplies() {
 			return nil
 		}
 		return s.replies[:0:cap(s.replies)]

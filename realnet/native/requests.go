@@ -35,7 +35,8 @@ func (s *session) handle(r *wire.Request) bool {
 func (s *session) newCall(r *wire.Request) (c *Call, alive bool) {
 	err := s.service.refusal(r.Update)
 	if err == nil {
-		if err, alive = s.denial(r.Update); !alive {
+		err, alive = s.denial(r.Update)
+		if !alive {
 			return nil, false
 		}
 	}
@@ -127,7 +128,8 @@ func (s *session) submitUpdates() bool {
 	}
 	s.mu.Unlock()
 	batch := s.batch
-	s.batch, s.batchBytes = nil, 0
+	s.batch = nil
+	s.batchBytes = 0
 	err := s.waitTurn(batch)
 	if err == nil {
 		err = s.service.backend.Submit(batch)

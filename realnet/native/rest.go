@@ -59,12 +59,15 @@ func (s *session) rest() bool {
 	if s.loop == nil || s.consumed < len(s.buf) || s.reserved > 0 || cap(s.buf) > maxBuffer {
 		return false
 	}
-	s.buf, s.consumed, s.servedAtRest = s.buf[:0], 0, 0
+	s.buf = s.buf[:0]
+	s.consumed = 0
+	s.servedAtRest = 0
 	s.loop = s.bestLoop()
 	s.loop.enter(s)
 	rested := s.sleep()
 	s.loop.leave(s)
-	if s.staysAwake = 1; rested && s.servedAtRest < shortRest { // at least one, which finds the end of input
+	s.staysAwake = 1
+	if rested && s.servedAtRest < shortRest { // at least one, which finds the end of input
 		s.staysAwake = awakeReads
 	}
 	if rested {
@@ -104,7 +107,8 @@ func (s *session) wakeUpLocked() {
 	if s.resting {
 		s.unsent = s.socket.Unsent()
 		s.loop.poller.Unregister(s.socket)
-		s.resting, s.receiving = false, false
+		s.resting = false
+		s.receiving = false
 		s.cond.Broadcast()
 	}
 }
@@ -136,7 +140,8 @@ func (s *session) receiveAtRest() bool {
 func (s *session) receiveLocked() bool {
 	for len(s.buf) < restRequestBytes {
 		n, err := s.nc.Read(s.buf[len(s.buf):restRequestBytes])
-		if s.buf = s.buf[:len(s.buf)+n]; err != nil {
+		s.buf = s.buf[:len(s.buf)+n]
+		if err != nil {
 			return errors.Is(err, epoll.ErrWouldBlock) && s.socket.Drained()
 		}
 	}
@@ -195,12 +200,14 @@ func (s *session) answerAtRestLocked() bool {
 		r, _ := s.loadResult(c)
 		s.counters.update(c.op, c.valueBytes, r, time.Since(c.receivedAt))
 		buf = wire.AppendResult(buf, c.op, r)
-		s.queued, s.queuedBytes = s.queued-1, s.queuedBytes-c.size
+		s.queued--
+		s.queuedBytes -= c.size
 	}
 	if len(buf) > 0 {
 		s.writeLocked(buf)
 	}
-	if s.answers = buf; ok { // this one is large, or closes the connection
+	s.answers = buf
+	if ok { // this one is large, or closes the connection
 		s.wakeUpLocked()
 	}
 	return s.resting

@@ -182,12 +182,15 @@ func (v *Service) startSession(nc net.Conn) {
 
 // assignLoop gives a session the event loop in which it rests, if it can. The caller holds mu.
 func (v *Service) assignLoop(s *session) {
-	if s.socket = epoll.SocketOf(s.nc); s.socket == nil || s.forOperators {
+	s.socket = epoll.SocketOf(s.nc)
+	if s.socket == nil || s.forOperators {
 		return
 	}
-	if v.loopsOnce.Do(v.startEventLoops); len(v.loops) > 0 {
+	v.loopsOnce.Do(v.startEventLoops)
+	if len(v.loops) > 0 {
 		v.tokens++
-		s.loop, s.token = v.loops[v.tokens%uint32(len(v.loops))], v.tokens
+		s.loop = v.loops[v.tokens%uint32(len(v.loops))]
+		s.token = v.tokens
 	}
 }
 

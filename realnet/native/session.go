@@ -78,7 +78,8 @@ func newSession(v *Service, nc net.Conn) *session {
 	s := &session{service: v, nc: nc, stall: time.Duration(v.cfg.Limits.ClientStallMS) * time.Millisecond,
 		slot: new(guard.Slot), wake: make(chan struct{}, 1), closed: make(chan struct{})}
 	c := tlslistener.Describe(nc)
-	s.user, s.unverified = command.UserNamed(c.Identity.Name), c.Unverified
+	s.user = command.UserNamed(c.Identity.Name)
+	s.unverified = c.Unverified
 	s.cond = sync.NewCond(&s.mu)
 	return s
 }
@@ -166,7 +167,8 @@ func (s *session) flushReplies() bool {
 		return true
 	}
 	alive := s.sendReplies(s.replies)
-	if s.replies = s.replies[:0]; cap(s.replies) > keepBuffer {
+	s.replies = s.replies[:0]
+	if cap(s.replies) > keepBuffer {
 		s.replies = make([]byte, 0, minBuffer)
 	}
 	return alive

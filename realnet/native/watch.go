@@ -24,7 +24,9 @@ func (s *session) serveWatch(r *wire.Request) bool {
 	if !s.flushReplies() {
 		return false
 	}
-	s.buf, s.consumed, s.replies = nil, 0, nil
+	s.buf = nil
+	s.consumed = 0
+	s.replies = nil
 	s.service.requestBudget.releaseAll(s)
 	s.service.wg.Go(s.awaitEnd)
 	if err := w.run(s.sendMessage); codeOf(err) != command.CodeOK {
@@ -74,7 +76,8 @@ func (s *session) failWatch(err error) bool {
 func (s *session) sendMessage(message []byte) error {
 	head := wire.AppendWatchHead(nil, s.service.backend.Reads().Freshness().LeasePeriod, len(message))
 	if len(message) <= smallMessage {
-		head, message = append(head, message...), nil
+		head = append(head, message...)
+		message = nil
 	}
 	err := s.write(head)
 	if err == nil {

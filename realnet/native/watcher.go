@@ -134,7 +134,8 @@ func (w *watcher) step(send func([]byte) error, placeDue bool) (sent, more bool,
 	if len(message) == 0 && placeDue {
 		message = w.cursor.AppendPlace(nil)
 	}
-	if sent = len(message) > 0 || placeDue; sent {
+	sent = len(message) > 0 || placeDue
+	if sent {
 		err = send(message)
 	}
 	w.written.Store(uint64(w.cursor.Told()))

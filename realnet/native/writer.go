@@ -29,7 +29,8 @@ func (s *session) writeLoop() {
 			return
 		}
 		for {
-			if batch, closes = s.popAnswered(batch[:0]); len(batch) == 0 {
+			batch, closes = s.popAnswered(batch[:0])
+			if len(batch) == 0 {
 				break
 			}
 			var err error
@@ -60,7 +61,8 @@ func (s *session) popAnswered(batch []*Call) (_ []*Call, closes bool) {
 		return batch, false
 	}
 	for c, last, ok := s.pipeline.Next(); ok; c, last, ok = s.pipeline.Next() {
-		batch, closes = append(batch, c), last
+		batch = append(batch, c)
+		closes = last
 	}
 	s.writing = len(batch) > 0
 	return batch, closes
@@ -81,7 +83,8 @@ func (s *session) writeAnswers(buf []byte, batch []*Call) ([]byte, error) {
 	for i, c := range batch {
 		r, taken := s.loadResult(c)
 		s.counters.update(c.op, c.valueBytes, r, time.Since(c.receivedAt))
-		if buf = wire.StreamResult(buf, c.op, r, flush); len(buf) >= keepBuffer {
+		buf = wire.StreamResult(buf, c.op, r, flush)
+		if len(buf) >= keepBuffer {
 			buf = flush(buf)
 		}
 		if taken > 0 {

@@ -94,7 +94,8 @@ func (p *Peer) dialFailed(addr string, err error) (linked bool) {
 		p.refusal = r
 	}
 	if e, ok := errors.AsType[*certs.Error](err); ok && p.link == nil {
-		p.tlsError, p.tlsErrorAt = e, time.Now()
+		p.tlsError = e
+		p.tlsErrorAt = time.Now()
 	}
 	if r == nil || !p.voter.IsZero() && r.disk != handshake.FingerprintOf(p.voter) { // a refusal from the voter's own disk shows that the address is right
 		p.routes.Miss(addr)
@@ -112,7 +113,9 @@ func (p *Peer) adoptLink(l *link, source route.Origin) bool {
 	if p.link != nil {
 		_ = p.link.conn.Close()
 	}
-	p.link, p.refusal, p.tlsError = l, nil, nil
+	p.link = l
+	p.refusal = nil
+	p.tlsError = nil
 	p.dismissCallers()
 	return true
 }

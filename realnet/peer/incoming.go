@@ -52,7 +52,8 @@ func (in *incoming) recordMessage() {
 
 // overlaps reports whether a younger connection has been in use beside this one for duplicateAfter.
 func (in *incoming) overlaps(younger *incoming) bool {
-	first, second := in.firstMessageAt.Load(), younger.firstMessageAt.Load()
+	first := in.firstMessageAt.Load()
+	second := younger.firstMessageAt.Load()
 	return first != 0 && first < second && int64(time.Since(processStart))-second > int64(duplicateAfter)
 }
 

@@ -154,7 +154,8 @@ func (t *Transport) answerHello(in *incoming, h handshake.Hello) *rejection {
 		why = t.rejectUnknown(h)
 	}
 	if why != nil {
-		version, reason = 0, refusedText
+		version = 0
+		reason = refusedText
 	} else if version == 0 {
 		why = &rejection{"refused a peer of another version", fmt.Sprintf("%s: %s", h.From, reason)}
 	}
@@ -269,7 +270,8 @@ func (t *Transport) read(in *incoming) error {
 			if err != nil {
 				return err
 			}
-			envs, size = more, size+bytes
+			envs = more
+			size += bytes
 		}
 		in.recordMessage()
 		t.stats.bytesIn.Add(uint64(size))

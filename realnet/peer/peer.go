@@ -151,7 +151,8 @@ func (p *Peer) endFrame() {
 		p.t.stats.framesOut.Add(1)
 		p.t.stats.messagesOut.Add(uint64(p.frameMessages))
 	}
-	p.frameStart, p.frameMessages = -1, 0
+	p.frameStart = -1
+	p.frameMessages = 0
 }
 
 // flush completes the current frame and writes as much as the socket accepts without blocking, which
@@ -246,7 +247,9 @@ func describeEOF(err error) error {
 func (p *Peer) attach(conn net.Conn, version byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.conn, p.version, p.writing = conn, version, false
+	p.conn = conn
+	p.version = version
+	p.writing = false
 	if tc, ok := conn.(*net.TCPConn); ok { // not guard.Socket: that would write past TLS
 		p.raw, _ = tc.SyscallConn() // nil: then the writer writes everything
 	}
@@ -256,8 +259,12 @@ func (p *Peer) attach(conn net.Conn, version byte) {
 func (p *Peer) detach() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.conn, p.raw, p.detachedAt = nil, nil, time.Now()
-	p.buf, p.frameStart, p.frameMessages = nil, -1, 0
+	p.conn = nil
+	p.raw = nil
+	p.detachedAt = time.Now()
+	p.buf = nil
+	p.frameStart = -1
+	p.frameMessages = 0
 }
 
 // dequeue returns the frames that wait, or nothing while one is being built: flush
@@ -270,7 +277,8 @@ func (p *Peer) dequeue() []byte {
 		return nil
 	}
 	b := p.buf
-	p.buf, p.spare = p.spare[:0], nil
+	p.buf = p.spare[:0]
+	p.spare = nil
 	p.writing = len(b) > 0
 	return b
 }

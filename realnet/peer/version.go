@@ -44,7 +44,8 @@ func (c *clusterVersion) agree(h handshake.Hello) (version byte, reason string) 
 	if err := c.allows(h.Newest); err != nil {
 		return 0, outdatedPrefix + err.Error()
 	}
-	if version = handshake.Agree(h, c.oldest()); version == 0 {
+	version = handshake.Agree(h, c.oldest())
+	if version == 0 {
 		return 0, fmt.Sprintf("this node speaks versions %d to %d, the other %d to %d: replace builds one version at a time",
 			c.oldest(), core.Version, h.Oldest, h.Newest)
 	}

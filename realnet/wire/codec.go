@@ -96,7 +96,8 @@ func (c *requestReader) option() command.Option {
 
 func (c *requestReader) bound() command.Bound {
 	var e command.Bound
-	if e.Some = c.bool(); e.Some {
+	e.Some = c.bool()
+	if e.Some {
 		e.Key = c.text()
 	}
 	e.Inclusive = c.bool()

@@ -59,7 +59,8 @@ func ReadReply(r *bufio.Reader, op Op) (Reply, error) {
 			a.Err.Message = d.text()
 		}
 		if message, denied := strings.CutPrefix(a.Err.Message, deniedTag); denied && code == command.CodeBadInput {
-			a.Err.Code, a.Err.Message = command.CodeDenied, message
+			a.Err.Code = command.CodeDenied
+			a.Err.Message = message
 		}
 		return a, d.err
 	}

@@ -11,7 +11,8 @@ import (
 // AppendError appends a failure. CodeNoMagic travels without its message.
 func AppendError(b []byte, code command.Code, message string) []byte {
 	if code == command.CodeDenied {
-		code, message = command.CodeBadInput, deniedTag+message
+		code = command.CodeBadInput
+		message = deniedTag + message
 	}
 	b = binary.LittleEndian.AppendUint32(b, uint32(code))
 	if code == command.CodeNoMagic {
@@ -79,7 +80,8 @@ func StreamAnswer(b []byte, op Op, a command.Answer, flush func([]byte) []byte) 
 	case OpMultiGetOption: // the only list that is not reversed
 		b = AppendInt32(b, int32(len(a.Options)))
 		for _, o := range a.Options {
-			if b = streamOption(b, o, flush); b == nil {
+			b = streamOption(b, o, flush)
+			if b == nil {
 				return nil
 			}
 		}
@@ -94,9 +96,11 @@ func streamString[T string | []byte](b []byte, s T, flush func([]byte) []byte) [
 	b = AppendInt32(b, int32(len(s)))
 	for {
 		n := min(len(s), flushBytes)
-		b, s = append(b, s[:n]...), s[n:]
+		b = append(b, s[:n]...)
+		s = s[n:]
 		if len(b) >= flushBytes {
-			if b = flush(b); b == nil {
+			b = flush(b)
+			if b == nil {
 				return nil
 			}
 		}
@@ -114,7 +118,8 @@ func streamOption(b []byte, o command.Option, flush func([]byte) []byte) []byte 
 }
 
 func streamEntry(b []byte, e command.Entry, flush func([]byte) []byte) []byte {
-	if b = streamString(b, e.Key, flush); b == nil {
+	b = streamString(b, e.Key, flush)
+	if b == nil {
 		return nil
 	}
 	return streamString(b, e.Value, flush)

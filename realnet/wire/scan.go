@@ -93,7 +93,9 @@ func (s *Scanner) word(w uint32) error {
 		msg := l.name + " is not supported: there is no nursery, and no log is streamed to nodes of the OCaml Arakoon"
 		return &ProtocolError{Reason: msg, Answer: AppendError(nil, command.CodeNotSupported, msg)}
 	}
-	s.layout, s.off, s.need = l, 4, 4
+	s.layout = l
+	s.off = 4
+	s.need = 4
 	return nil
 }
 

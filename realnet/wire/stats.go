@@ -90,7 +90,8 @@ type fieldReader struct {
 }
 
 func (d *fieldReader) field(depth int) Field {
-	if d.count++; d.count > maxFields || depth > maxFieldDepth {
+	d.count++
+	if d.count > maxFields || depth > maxFieldDepth {
 		d.fail("too many or too deep fields")
 		return Field{}
 	}

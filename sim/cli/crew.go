@@ -23,7 +23,8 @@ func (c *crew) one(seed uint64, twice bool) error {
 		return err
 	}
 	lost := a.Failure != nil && (a.Failure.Check == checkDied || a.Failure.Check == checkHung)
-	if twice = (twice || a.Failure != nil) && !lost; twice {
+	twice = (twice || a.Failure != nil) && !lost
+	if twice {
 		c.dismiss()
 		second, err := c.run(seed)
 		if err != nil {

@@ -60,10 +60,12 @@ func (h *hunt) explain(ctx context.Context, say func(string)) {
 // processes of their own, since a smaller run may do what the one that failed did not: hang, or
 // take all memory. Where one comes to nothing, its file is not named.
 func (f *failing) look(ctx context.Context, dir string, events int) (k kept) {
-	if k.missing = os.MkdirAll(dir, 0o755); k.missing != nil {
+	k.missing = os.MkdirAll(dir, 0o755)
+	if k.missing != nil {
 		return k
 	}
-	schedule, page := filepath.Join(dir, "min.schedule"), filepath.Join(dir, "page.html")
+	schedule := filepath.Join(dir, "min.schedule")
+	page := filepath.Join(dir, "page.html")
 	own(ctx, append([]string{"shrink", "--out", schedule, "--events", strconv.Itoa(events)}, strings.Fields(f.name)...)...)
 	var o outcome
 	if text := own(ctx, "show", schedule, "--html", page, "--output", "json"); json.Unmarshal(text, &o) != nil || o.Check != f.Failure.Check {
@@ -72,7 +74,9 @@ func (f *failing) look(ctx context.Context, dir string, events int) (k kept) {
 	for _, n := range o.Faults {
 		k.faults += n
 	}
-	k.page, k.schedule, k.events = page, schedule, o.Stats.Events
+	k.page = page
+	k.schedule = schedule
+	k.events = o.Stats.Events
 	k.whole = o.Decisions > 100 && 2*o.Decisions > len(f.Decisions)
 	return k
 }

@@ -46,7 +46,7 @@ Bounds, as name=number pairs separated by commas:
   arakoon-sim explore --bounds nodes=2,replace=1,values=0,crashes=0,slow=0
   arakoon-sim explore --replay path.txt
   arakoon-sim explore --cover MCcore
-  arakoon-sim-planted explore --plant commit-older-ballot --save path.txt`,
+  arakoon-sim-mutants explore --plant commit-older-ballot --save path.txt`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			x.out, x.errs = cmd.OutOrStdout(), cmd.ErrOrStderr()
@@ -138,7 +138,8 @@ const (
 func (x *exploration) exhaust(e *explore.Explorer) *walked {
 	usual := debug.SetGCPercent(smallWalkGC)
 	defer debug.SetGCPercent(usual)
-	start, cpu := time.Now(), cpuTime()
+	start := time.Now()
+	cpu := cpuTime()
 	w := &walked{e: e}
 	next := 5 * time.Second
 	for e.Explore(batch) {
@@ -201,7 +202,7 @@ func (x *exploration) again(cmd *cobra.Command) error {
 		return usagef("%s: %v", x.replay, err)
 	}
 	if f.Plant != "" && planted(cmd) == "" {
-		if err := plantAll(f.Plant); err != nil {
+		if err := injectBugs(f.Plant); err != nil {
 			return err
 		}
 	}

@@ -130,13 +130,15 @@ func (f *flips) read(r *tree.Root, at int64, want map[string][]byte) {
 			f.served("byte %d: %s has another value", at, key)
 		}
 	}
-	c, seen := r.Cursor(), 0
+	c := r.Cursor()
+	seen := 0
 	for ok := c.First(); ok; ok = c.Next() {
 		value := c.Value()
 		if c.Err() != nil {
 			break
 		}
-		if seen++; !bytes.Equal(value, want[string(c.Key())]) {
+		seen++
+		if !bytes.Equal(value, want[string(c.Key())]) {
 			f.served("byte %d: the walk gives another value of %s", at, c.Key())
 		}
 	}

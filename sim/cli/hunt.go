@@ -65,7 +65,8 @@ in a folder of its own. The last line of a failure is the command that replays i
 				if !ok || t.profile == nil {
 					return usagef("%s: a first seed is wanted, such as ci:42", args[0])
 				}
-				profileName, h.from = t.profile.name, t.seed
+				profileName = t.profile.name
+				h.from = t.seed
 			}
 			h.plant = planted(cmd)
 			if err := h.prepare(cmd, profileName, seeds); err != nil {
@@ -172,13 +173,16 @@ func (h *hunt) take(ctx context.Context) (seed uint64, twice, ok bool) {
 		return 0, false, false
 	}
 	if len(h.family) == 0 {
-		if seed, ok = h.supply.take(); !ok {
+		seed, ok = h.supply.take()
+		if !ok {
 			return 0, false, false
 		}
-		h.family, h.twin = config.WithBare(seed), h.given%h.again == 0
+		h.family = config.WithBare(seed)
+		h.twin = h.given%h.again == 0
 		h.given++
 	}
-	seed, h.family = h.family[0], h.family[1:]
+	seed = h.family[0]
+	h.family = h.family[1:]
 	return seed, h.twin, true
 }
 

@@ -66,7 +66,7 @@ func newRoot(out, errs io.Writer, profile *cpuProfile, began *bool) *cobra.Comma
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usagef("%v", err) })
 	root.PersistentFlags().StringP("output", "o", "plain", "plain or json")
 	root.PersistentFlags().BoolP("verbose", "v", false, "print counters too: faults, marks, medians")
-	root.PersistentFlags().String("plant", "", "switch on planted bugs (comma separated; needs arakoon-sim-planted, which make mutants builds)")
+	root.PersistentFlags().String("plant", "", "switch on planted bugs (comma separated; needs arakoon-sim-mutants, which make mutants builds)")
 	root.PersistentFlags().String("cpuprofile", "", "write where the CPU time goes to a file, for go tool pprof")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		*began = true
@@ -74,7 +74,7 @@ func newRoot(out, errs io.Writer, profile *cpuProfile, began *bool) *cobra.Comma
 			return usagef("--output %s: plain or json", f)
 		}
 		names, _ := cmd.Flags().GetString("plant")
-		if err := plantAll(names); err != nil {
+		if err := injectBugs(names); err != nil {
 			return err
 		}
 		file, _ := cmd.Flags().GetString("cpuprofile")

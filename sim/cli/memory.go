@@ -17,7 +17,8 @@ func watchMemory(limit uint64, over func()) {
 	go func() {
 		s := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 		for range time.Tick(50 * time.Millisecond) {
-			if metrics.Read(s); s[0].Value.Uint64()-s[1].Value.Uint64() > limit {
+			metrics.Read(s)
+			if s[0].Value.Uint64()-s[1].Value.Uint64() > limit {
 				over()
 				return
 			}

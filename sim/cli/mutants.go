@@ -33,7 +33,7 @@ func (b *bug) command() []string {
 	case "seed":
 		return []string{"run", "--go-on", what}
 	case "schedule":
-		return []string{"replay", "--go-on", "--quiet", "sim/internal/replay/testdata/planted-" + b.Name + ".schedule"}
+		return []string{"replay", "--go-on", "--quiet", "sim/internal/replay/testdata/mutant-" + b.Name + ".schedule"}
 	case "scenario":
 		return []string{"scenarios", what}
 	case "explorer":
@@ -59,13 +59,13 @@ func mutantsCommand() *cobra.Command {
 		Use:   "mutants [BUG…]",
 		Short: "Plant one bug after the other: the run that the table names for it must fail",
 		Long: `Plants one bug after the other and takes the run that the table of planted bugs
-(sim/planted/_files/core/bugs.go) names for it: it must fail, of the check that stands
+(sim/mutants/_files/core/bugs.go) names for it: it must fail, of the check that stands
 there. A change of options or of what is drawn moves runs, so a seed may show its bug no
 more: --seek looks for another and writes it into the table.`,
 		Example: `  make mutants
-  bin/arakoon-sim-planted mutants
-  bin/arakoon-sim-planted mutants lease-from-ack
-  bin/arakoon-sim-planted mutants --seek 1000`,
+  bin/arakoon-sim-mutants mutants
+  bin/arakoon-sim-mutants mutants lease-from-ack
+  bin/arakoon-sim-mutants mutants --seek 1000`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			m.out = cmd.OutOrStdout()
 			return m.run(cmd.Context(), args)
@@ -73,13 +73,13 @@ more: --seek looks for another and writes it into the table.`,
 	}
 	cmd.Flags().IntVar(&m.jobs, "jobs", 2, "runs at once")
 	cmd.Flags().IntVar(&m.seek, "seek", 0, "try so many seeds for each bug that isn't red, and write the one that shows it into the table")
-	cmd.Flags().StringVar(&m.table, "table", "sim/planted/_files/core/bugs.go", "the `file` that --seek writes")
+	cmd.Flags().StringVar(&m.table, "table", "sim/mutants/_files/core/bugs.go", "the `file` that --seek writes")
 	return cmd
 }
 
 // run ends with exit code 13 if a bug isn't seen.
 func (m *mutants) run(ctx context.Context, names []string) error {
-	bugs, err := choose(plantedBugs(), names)
+	bugs, err := choose(injectableBugs(), names)
 	if err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (m *mutants) run(ctx context.Context, names []string) error {
 // choose returns the named bugs; all if none is named.
 func choose(all []bug, names []string) ([]bug, error) {
 	if all == nil {
-		return nil, usagef("this build has no planted bugs: use bin/arakoon-sim-planted, which make mutants builds")
+		return nil, usagef("this build has no planted bugs: use bin/arakoon-sim-mutants, which make mutants builds")
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(b bug) bool { return b.Name == name }) {
@@ -123,7 +123,8 @@ func (m *mutants) show(ctx context.Context, b bug) error {
 	if !b.seen(fired) {
 		word = "GREEN"
 		if seed, all := m.look(ctx, b); seed != "" {
-			word, fired = "found", all
+			word = "found"
+			fired = all
 			if err := m.note(b, seed); err != nil {
 				return err
 			}
@@ -185,8 +186,8 @@ func (b *bug) play(ctx context.Context, plant string) (fired []string, err error
 
 // failedTests runs a test of a package with a bug planted, and returns "test" if it fails.
 func failedTests(ctx context.Context, name, pkg, plant string) []string {
-	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-vet=off", "-tags", "planted", "-overlay", "bin/.planted/overlay.json", "-run", "^"+name+"$", "./"+pkg)
-	cmd.Env = append(os.Environ(), "ARAKOON_PLANT="+plant)
+	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-vet=off", "-tags", "mutants", "-overlay", "bin/.mutants/overlay.json", "-run", "^"+name+"$", "./"+pkg)
+	cmd.Env = append(os.Environ(), "ARAKOON_INJECT="+plant)
 	if out, _ := cmd.Output(); strings.Contains(string(out), "--- FAIL: "+name) { // a build that fails shows nothing
 		return []string{"test"}
 	}

@@ -31,7 +31,8 @@ func (m *mutants) note(b bug, run string) error {
 	if err != nil {
 		return err
 	}
-	was, is := fmt.Sprintf("bug(%q, %q", b.Name, b.Run), fmt.Sprintf("bug(%q, %q", b.Name, run)
+	was := fmt.Sprintf("bug(%q, %q", b.Name, b.Run)
+	is := fmt.Sprintf("bug(%q, %q", b.Name, run)
 	if !strings.Contains(string(text), was) {
 		return fmt.Errorf("%s has no %s", m.table, was)
 	}

@@ -1,4 +1,4 @@
-//go:build planted
+//go:build mutants
 
 package cli
 
@@ -11,8 +11,8 @@ import (
 
 // On the page of a run in which two nodes would serve reads one sees both leases.
 func TestPageShowsTwoLeases(t *testing.T) {
-	defer func() { require.NoError(t, plantAll("")) }()
-	const file = "../../sim/internal/replay/testdata/planted-lease-from-ack.schedule"
+	defer func() { require.NoError(t, injectBugs("")) }()
+	const file = "../../sim/internal/replay/testdata/mutant-lease-from-ack.schedule"
 	data, page := pageOf(t, exitSafety, "show", file) // the file names the bug
 	require.Equal(t, "one-lease-holder", data.Failure.Check)
 	require.Contains(t, page, "would both serve consistent reads")
@@ -33,9 +33,9 @@ func TestPageShowsTwoLeases(t *testing.T) {
 }
 
 func TestShrinkPrintsATest(t *testing.T) {
-	defer func() { require.NoError(t, plantAll("")) }()
+	defer func() { require.NoError(t, injectBugs("")) }()
 	small := filepath.Join(t.TempDir(), "two.schedule")
-	code, out, errs := call(t, "shrink", "../../sim/internal/replay/testdata/planted-lease-from-ack.schedule", "--runs", "5", "--out", small, "--test", "Two")
+	code, out, errs := call(t, "shrink", "../../sim/internal/replay/testdata/mutant-lease-from-ack.schedule", "--runs", "5", "--out", small, "--test", "Two")
 	require.Zero(t, code, errs)
 	require.Regexp(t, `^shrink seed=\d+ check=one-lease-holder decisions_before=\d+ decisions=\d+ events_before=\d+ events=\d+ runs=5 minimal=false$`, lastLine(out))
 	require.Contains(t, out, `func TestTwo(t *testing.T) { replaysClean(t, "two.schedule") }`)

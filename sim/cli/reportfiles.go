@@ -98,6 +98,7 @@ func junitOf(s *summary) *junitSuite {
 		suite.Cases = append(suite.Cases, junitCase{Class: class, Name: "goal: " + miss,
 			Failure: &junitFailure{Kind: "coverage", Message: miss, Text: miss}})
 	}
-	suite.Tests, suite.Failures = len(suite.Cases), len(suite.Cases)-1
+	suite.Tests = len(suite.Cases)
+	suite.Failures = len(suite.Cases) - 1
 	return suite
 }

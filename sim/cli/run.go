@@ -98,7 +98,8 @@ func runOne(cmd *cobra.Command, w *cluster.World, trace bool) cluster.Result {
 // report prints the outcome of one run and ends with its exit code. The last line
 // of a failure is the command that replays it.
 func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
-	out, name := cmd.OutOrStdout(), src.name(cmd, r)
+	out := cmd.OutOrStdout()
+	name := src.name(cmd, r)
 	if asJSON(cmd) {
 		if err := printJSON(out, outcomeOf(r, name)); err != nil {
 			return err

@@ -18,11 +18,11 @@ func scenariosCommand() *cobra.Command {
 		Short: "Scripted situations, one line each",
 		Example: `  arakoon-sim scenarios
   arakoon-sim scenarios lift --trace
-  arakoon-sim scenarios --planted     each with the bug that must turn it red (arakoon-sim-planted)`,
+  arakoon-sim scenarios --planted     each with the bug that must turn it red (arakoon-sim-mutants)`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			planted, _ := cmd.Flags().GetBool("planted")
-			if planted && plantedBugs() == nil {
-				return usagef("this build has no planted bugs: use bin/arakoon-sim-planted, which make mutants builds")
+			if planted && injectableBugs() == nil {
+				return usagef("this build has no planted bugs: use bin/arakoon-sim-mutants, which make mutants builds")
 			}
 			return playAll(cmd, args, trace, planted)
 		},
@@ -44,7 +44,7 @@ func playAll(cmd *cobra.Command, names []string, trace, planted bool) error {
 			continue
 		}
 		if planted {
-			if err := plantAll(sc.Bug); err != nil {
+			if err := injectBugs(sc.Bug); err != nil {
 				return err
 			}
 		}

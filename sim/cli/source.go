@@ -46,7 +46,8 @@ func (s *source) load(cmd *cobra.Command, args []string) (err error) {
 		return usagef("which run? Give its seed, such as 42 or ci:42, or the file of its schedule")
 	}
 	var ok bool
-	if s.token, ok = parseToken(args[0]); ok {
+	s.token, ok = parseToken(args[0])
+	if ok {
 		return nil
 	}
 	text, err := os.ReadFile(args[0])
@@ -83,11 +84,11 @@ func (s *source) plant(cmd *cobra.Command) error {
 		return nil
 	case s.rec.Plant == "":
 		return nil
-	case plantedBugs() == nil:
+	case injectableBugs() == nil:
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s is of a run with planted bugs (%s); this build has none\n", s.file, s.rec.Plant)
 		return nil
 	default:
-		if err := plantAll(s.rec.Plant); err != nil {
+		if err := injectBugs(s.rec.Plant); err != nil {
 			return err
 		}
 		return cmd.Flag("plant").Value.Set(s.rec.Plant) // for what is written about the run; the user hasn't said it

@@ -79,7 +79,8 @@ func (h *hunt) summary(interrupted bool) *summary {
 	for i := range h.failed {
 		f := &h.failed[i]
 		o := outcomeOf(&f.Result, f.name)
-		o.Page, o.Schedule = f.page, f.schedule
+		o.Page = f.page
+		o.Schedule = f.schedule
 		s.Failures = append(s.Failures, o)
 	}
 	return s
@@ -88,7 +89,8 @@ func (h *hunt) summary(interrupted bool) *summary {
 // report prints what the hunt came to and ends with its exit code; interrupted is
 // that of the signal that ended it early, if one did.
 func (h *hunt) report(cmd *cobra.Command, interrupted error) error {
-	s, out := h.summary(interrupted != nil), cmd.OutOrStdout()
+	s := h.summary(interrupted != nil)
+	out := cmd.OutOrStdout()
 	if err := h.files.write(s); err != nil {
 		return err
 	}

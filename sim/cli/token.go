@@ -24,7 +24,8 @@ type token struct {
 func parseToken(text string) (token, bool) {
 	name, number, colon := strings.Cut(text, ":")
 	if !colon {
-		name, number = "", text
+		name = ""
+		number = text
 	}
 	seed, err := strconv.ParseUint(number, 10, 64)
 	if err != nil {

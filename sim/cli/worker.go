@@ -87,7 +87,8 @@ func workerCommand() *cobra.Command {
 
 // work answers tasks until there are no more.
 func work(in io.Reader, out io.Writer, p *profile, options string) error {
-	tasks, answers := json.NewDecoder(in), json.NewEncoder(out)
+	tasks := json.NewDecoder(in)
+	answers := json.NewEncoder(out)
 	for {
 		var t seedTask
 		err := tasks.Decode(&t)

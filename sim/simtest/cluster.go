@@ -52,9 +52,12 @@ func newCluster(cfg Config, seed uint64) *Cluster {
 	c := &Cluster{cfg: cfg, seed: seed, trouble: make(chan string), never: make(chan struct{})}
 	w := sim.NewWorld(seed, worldOptions(&cfg, seed), choice.NewRandom(seed))
 	c.world, c.observer = w, &observer{c: c, effects: fnv.New64a()}
-	w.Checks, w.Limit, w.Script.Answered = c.observer, math.MaxUint64, c.answered
+	w.Checks = c.observer
+	w.Limit = math.MaxUint64
+	w.Script.Answered = c.answered
 	w.Script.Store = func(o *kvstore.Options) {
-		o.Functions, o.Disk = recording(cfg.Functions, c.observer.effects), sharedDisk{o.Disk, new(sync.Mutex)}
+		o.Functions = recording(cfg.Functions, c.observer.effects)
+		o.Disk = sharedDisk{o.Disk, new(sync.Mutex)}
 	}
 	for _, n := range w.Nodes {
 		c.nodes = append(c.nodes, &node{Node: n, name: config.NodeName(n.Seat)})
@@ -68,10 +71,14 @@ func newCluster(cfg Config, seed uint64) *Cluster {
 // worldOptions are without the simulator's own clients and faults. Little log is kept, so that a node
 // that was away may need a snapshot.
 func worldOptions(cfg *Config, seed uint64) config.Options {
-	o, random := config.Calm(), choice.NamedStream(seed, "simtest/options")
-	o.Nodes, o.Lease, o.Clients = cfg.Nodes, cfg.Lease, 0
+	o := config.Calm()
+	random := choice.NamedStream(seed, "simtest/options")
+	o.Nodes = cfg.Nodes
+	o.Lease = cfg.Lease
+	o.Clients = 0
 	o.Delay, o.Sync = choice.Pick(random, "local", "lan"), choice.Pick(random, "fast", "disk")
-	o.Retain, o.Period = choice.Pick(random, 16, 1000), 50
+	o.Retain = choice.Pick(random, 16, 1000)
+	o.Period = 50
 	return o
 }
 

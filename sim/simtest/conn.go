@@ -76,7 +76,8 @@ func (e *conn) Read(p []byte) (int, error) {
 
 // freeWindow notes that the peer has read n bytes, or never will.
 func (e *conn) freeWindow(n int) {
-	if e.unread -= n; e.unread < window && e.unread+n >= window {
+	e.unread -= n
+	if e.unread < window && e.unread+n >= window {
 		e.c.post(func() { e.c.wake(func() { signal(e.writer.changed) }) })
 	}
 }
@@ -99,7 +100,8 @@ func (e *conn) Write(p []byte) (int, error) {
 	if e == e.atNode && e.tap.oldest() != nil && len(p) > 0 {
 		e.tap.writes = append(e.tap.writes, write{len(p), e.c.history.answering, e.process.Reads().Applied()})
 	}
-	e.written, e.unread = append(e.written, p...), e.unread+len(p)
+	e.written = append(e.written, p...)
+	e.unread += len(p)
 	e.flushSoon()
 	return len(p), nil
 }

@@ -26,7 +26,8 @@ func Fails(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) (re
 		t.Fatal("simtest: a test can call Fails only once: give each call a subtest")
 	}
 	t.Cleanup(func() { failsCalled.Delete(t) })
-	if report = failure(t, cfg, program); brokenRule.MatchString(report) {
+	report = failure(t, cfg, program)
+	if brokenRule.MatchString(report) {
 		t.Fatal("simtest: the test has failed because it breaks a rule of virtual time, not because a bug was caught")
 	}
 	return report

@@ -132,7 +132,8 @@ func (c *Cluster) takeDown(n *node, d time.Duration, power bool) {
 		n.Deaths++
 		n.DieAs("a fault", power)
 	}
-	n.Gone, n.downUntil = true, max(n.downUntil, c.world.Now+int64(d))
+	n.Gone = true
+	n.downUntil = max(n.downUntil, c.world.Now+int64(d))
 	c.after(d, n.comeBack)
 }
 
@@ -178,7 +179,8 @@ func (c *Cluster) slowDisk(d time.Duration, nodes ...*node) {
 
 // keepSlow lets each sync take up to two lease periods. One that hung to the end could not be healed.
 func (c *Cluster) keepSlow(n *node) {
-	if n.Slow = min(n.slowUntil, c.world.Now+int64(2*c.cfg.Lease)); n.Slow < n.slowUntil {
+	n.Slow = min(n.slowUntil, c.world.Now+int64(2*c.cfg.Lease))
+	if n.Slow < n.slowUntil {
 		c.after(c.cfg.Lease/2, func() { c.keepSlow(n) })
 	}
 }
@@ -225,10 +227,14 @@ func (c *Cluster) heal() {
 		l.hurry()
 	}
 	for _, k := range c.callers {
-		k.cutOffUntil, k.loseAnswer = 0, false
+		k.cutOffUntil = 0
+		k.loseAnswer = false
 	}
 	for _, n := range c.nodes {
-		n.Slow, n.slowUntil, n.NoRoom, n.downUntil = 0, 0, 0, 0
+		n.Slow = 0
+		n.slowUntil = 0
+		n.NoRoom = 0
+		n.downUntil = 0
 		n.freeDisk()
 		n.comeBack()
 		if n.Paused > c.world.Now {
@@ -242,7 +248,8 @@ func (c *Cluster) heal() {
 func (c *Cluster) list(nodes []*node) string {
 	var names []string
 	for _, n := range nodes {
-		if names = append(names, n.name); n.Led {
+		names = append(names, n.name)
+		if n.Led {
 			names[len(names)-1] += " (master)"
 		}
 	}

@@ -69,15 +69,18 @@ type write struct {
 func (t *tap) sent(now int64, b []byte) (first *request) {
 	t.requests = append(t.requests, b...)
 	if n, err := wire.ReadPrologue(t.requests, oracle.ClusterID); !t.greeted && err == nil {
-		t.greeted, t.requests = true, t.requests[n:]
+		t.greeted = true
+		t.requests = t.requests[n:]
 	}
 	for place := 0; t.greeted; place++ {
 		r := t.nextRequest()
 		if r == nil {
 			break
 		}
-		r.op.Call, r.place = now, place
-		t.open, t.history.requests = append(t.open, r), append(t.history.requests, r)
+		r.op.Call = now
+		r.place = place
+		t.open = append(t.open, r)
+		t.history.requests = append(t.history.requests, r)
 		if first == nil && r.op.Query != nil || r.op.Update != nil && (first == nil || first.op.Update == nil) {
 			first = r
 		}
@@ -132,12 +135,14 @@ func (t *tap) noteInstance(size int) {
 		return // the node has spoken before it was asked
 	}
 	op := &t.open[0].op
-	if op.Instance = t.writes[0].applied; op.Update != nil {
+	op.Instance = t.writes[0].applied
+	if op.Update != nil {
 		op.Instance = t.writes[0].update
 	}
 	for size > 0 && len(t.writes) > 0 {
 		n := min(size, t.writes[0].unread)
-		if size, t.writes[0].unread = size-n, t.writes[0].unread-n; t.writes[0].unread == 0 {
+		size, t.writes[0].unread = size-n, t.writes[0].unread-n
+		if t.writes[0].unread == 0 {
 			t.writes = t.writes[1:]
 		}
 	}
@@ -146,20 +151,25 @@ func (t *tap) noteInstance(size int) {
 // answer ends the oldest request.
 func (t *tap) answer(now int64, reply wire.Reply) {
 	op := &t.open[0].op
-	t.open, op.Return = t.open[1:], now
+	t.open = t.open[1:]
+	op.Return = now
 	var failure command.Error
 	if reply.Err != nil {
 		failure = *reply.Err
 	}
 	switch failure.Code {
 	case command.CodeNotMaster, command.CodeMaxConnections: // nothing behind it is executed either
-		op.Refused, op.Unknown = true, false
+		op.Refused = true
+		op.Unknown = false
 		for _, r := range t.open {
-			r.op.Refused, r.op.Unknown, r.op.Return = true, false, now
+			r.op.Refused = true
+			r.op.Unknown = false
+			r.op.Return = now
 		}
 		t.open = nil
 	case command.CodeBadInput, command.CodeInconsistentRead, command.CodeDenied:
-		op.Refused, op.Unknown = true, false
+		op.Refused = true
+		op.Unknown = false
 	case command.CodeNoLongerMaster, command.CodeGoingDown, command.CodeUnknownFailure:
 	default:
 		op.Unknown = false

@@ -43,7 +43,8 @@ func (c *Cluster) Check() {
 	var checks []func(State) error
 	var s State
 	c.act(func() {
-		if checks = c.invariants.onRequest; len(checks) > 0 {
+		checks = c.invariants.onRequest
+		if len(checks) > 0 {
 			s = c.state()
 		}
 	})
@@ -59,10 +60,12 @@ type invariants struct {
 // chosen takes in the value of the next instance.
 func (c *Cluster) chosen(v core.Value) {
 	in := &c.invariants
-	if c.history.chosen = append(c.history.chosen, v); len(in.always) == 0 || !v.IsBatch() {
+	c.history.chosen = append(c.history.chosen, v)
+	if len(in.always) == 0 || !v.IsBatch() {
 		return
 	}
-	s, checks := c.state(), in.always
+	s := c.state()
+	checks := in.always
 	c.wake(func() { c.checkAlways(checks, s) })
 }
 

@@ -115,15 +115,18 @@ func (c *Cluster) turn() (wake func(), idle time.Duration) {
 		next, _ := c.world.Next() // there is always the timeout
 		return nil, time.Duration(next - c.world.Now)
 	}
-	wake, c.wakes = c.wakes[0], c.wakes[1:]
+	wake = c.wakes[0]
+	c.wakes = c.wakes[1:]
 	return wake, 0
 }
 
 // takeRequests runs what the goroutines have left for the world at this instant.
 func (c *Cluster) takeRequests() {
 	c.world.Now = c.now()
-	posts, actions := c.posts, c.actions
-	c.posts, c.actions = nil, nil
+	posts := c.posts
+	actions := c.actions
+	c.posts = nil
+	c.actions = nil
 	for _, f := range posts {
 		f()
 	}

@@ -103,8 +103,10 @@ func (c *Cluster) newLink(k *caller, n *node) *link {
 
 // flush sends what was written at this instant on its way.
 func (e *conn) flush() {
-	now, s := e.c.world.Now, segment{bytes: e.written, last: e.closed}
-	e.written, e.flushing = nil, false
+	now := e.c.world.Now
+	s := segment{bytes: e.written, last: e.closed}
+	e.written = nil
+	e.flushing = false
 	if e.name == "" {
 		e.name = fmt.Sprint(now, choice.StreamKey(0, string(s.bytes)))
 	}
@@ -112,9 +114,11 @@ func (e *conn) flush() {
 	if e == e.atClient {
 		s.request = e.tap.sent(now, s.bytes)
 	} else {
-		s.at, e.delayAnswer = s.at+int64(e.delayAnswer), 0
+		s.at += int64(e.delayAnswer)
+		e.delayAnswer = 0
 	}
-	if e.underWay = append(e.underWay, s); len(e.underWay) == 1 {
+	e.underWay = append(e.underWay, s)
+	if len(e.underWay) == 1 {
 		e.c.at(s.at, e.transmit)
 	}
 }
@@ -151,7 +155,8 @@ func (e *conn) receive(s *segment) {
 	if e == e.atClient {
 		e.tap.received(e.c.world.Now, s.bytes)
 	}
-	if e.received = append(e.received, s.bytes...); s.last {
+	e.received = append(e.received, s.bytes...)
+	if s.last {
 		e.readErr = io.EOF
 	}
 	e.c.wake(func() { signal(e.reader.changed) })

@@ -41,7 +41,8 @@ func (o *observer) Traced(n *cluster.Node, e *core.Event) {
 		o.c.tell("n%d is elected master", n.Seat)
 	case core.ActStepDown:
 		if n.Led {
-			n.Led, n.LedUntil = false, n.W.Now
+			n.Led = false
+			n.LedUntil = n.W.Now
 			o.c.tell("n%d is no longer master", n.Seat)
 		}
 	case core.ActSync:

@@ -72,7 +72,8 @@ func (c *Cluster) startProcess(n *node) {
 		Singleton: func() bool { return c.cfg.Nodes == 1 }, Members: p.members}
 	cfg.Limits.SetDefaults()
 	p.service = native.New(cfg, p, []net.Listener{p})
-	n.process, n.dark = p, false
+	n.process = p
+	n.dark = false
 	c.wake(p.service.Start)
 }
 

@@ -70,8 +70,10 @@ const (
 
 // report says what the cluster did before a failure, and how to have that again.
 func (s *suite) report(t *testing.T, c *Cluster) {
-	out, at := t.Output(), c.failedAt()
-	lines, unheard := until(c.story.lines, at), until(c.history.unheard(), at)
+	out := t.Output()
+	at := c.failedAt()
+	lines := until(c.story.lines, at)
+	unheard := until(c.history.unheard(), at)
 	fmt.Fprintf(out, "\nSeed %d has failed at %s of virtual time. Before that:\n", c.seed, stamp(at))
 	if all := len(lines) + len(unheard); all > storyLines && *seedFlag == 0 {
 		fmt.Fprintf(out, "  (the replay shows %d lines more)\n", all-storyLines)

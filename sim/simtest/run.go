@@ -61,9 +61,11 @@ func Run(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) {
 	if err := cfg.prepare(); err != nil {
 		t.Fatal("simtest:", err)
 	}
-	first, count := uint64(1), cfg.Seeds
+	first := uint64(1)
+	count := cfg.Seeds
 	if *seedFlag != 0 {
-		first, count = *seedFlag, 1
+		first = *seedFlag
+		count = 1
 	}
 	s := &suite{name: t.Name(), cfg: cfg, program: program, began: time.Now()}
 	passed := true

@@ -51,7 +51,8 @@ func (c *Cluster) finish() {
 	for _, pause := range gracePeriods {
 		time.Sleep(pause)
 		c.act(func() { c.seeded.stopped = true }) // by then the goroutines that end at this instant have
-		if left = c.goroutines().ofProgram(); len(left) == 0 {
+		left = c.goroutines().ofProgram()
+		if len(left) == 0 {
 			break
 		}
 	}
@@ -130,7 +131,8 @@ func (s *stall) look(c *Cluster) string {
 	}
 	all := c.goroutines()
 	holding := all.holdingUpTime()
-	if s.blocked++; !holding.allBlocked() {
+	s.blocked++
+	if !holding.allBlocked() {
 		s.blocked = 0
 	}
 	switch {

@@ -132,7 +132,8 @@ func (c *Cluster) strikeRequest(l *link, s *segment, r *request) {
 	random := c.seeded.random
 	switch {
 	case l.caller.loseAnswer && r.op.Update != nil && l.node == c.master():
-		l.caller.loseAnswer, l.loseAnswer = false, true
+		l.caller.loseAnswer = false
+		l.loseAnswer = true
 	case !c.seeded.strikes(r):
 	case c.seeded.kinds&Connections == 0 || random.Below(3) == 0:
 		c.after(c.seeded.upTo(time.Millisecond), func() { c.strike(l.node) })
@@ -148,10 +149,12 @@ func (c *Cluster) strikeConnection(l *link, s *segment, r *request) {
 		l.reset()
 	case 1:
 		c.fault("client %d: %v is on its way to %s for %v", l.caller.number, r, l.node.name, short(d))
-		s.at, c.seeded.delayed = c.world.Now+int64(d), append(c.seeded.delayed, l)
+		s.at = c.world.Now + int64(d)
+		c.seeded.delayed = append(c.seeded.delayed, l)
 	case 2:
 		c.fault("client %d: the answer to %v is on its way for %v", l.caller.number, r, short(d))
-		l.delayAnswer, c.seeded.delayed = d, append(c.seeded.delayed, l)
+		l.delayAnswer = d
+		c.seeded.delayed = append(c.seeded.delayed, l)
 	default:
 		l.loseAnswer = true
 	}

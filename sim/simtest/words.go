@@ -78,7 +78,8 @@ func opLine(op model.Op) string {
 func outcomeWords(op *model.Op) string {
 	var asked, got any = op.Update, op.Result
 	if op.Query != nil {
-		asked, got = op.Query, op.Answer
+		asked = op.Query
+		got = op.Answer
 	}
 	if op.Unknown || op.Refused {
 		return words(asked)

@@ -89,7 +89,8 @@ func (w *specWriter) installed(seat core.Seat, through core.Instance) {
 	if through <= p.snap {
 		return
 	}
-	p.snap, p.com = through, max(p.com, through)
+	p.snap = through
+	p.com = max(p.com, through)
 	w.run.Installs++
 	w.add(seat, "Install", num("i", int(through)))
 }

@@ -139,7 +139,8 @@ func (t *Trace) syncs(p *specPlan, d *specDisk, at int) {
 		d.image.take(&t.Events[i].Event)
 	}
 	d.close(p, max(d.events[k-1], d.synced), at)
-	d.events, d.reached = d.events[k:], durable
+	d.events = d.events[k:]
+	d.reached = durable
 }
 
 func (d *specDisk) close(p *specPlan, behind, at int) {
@@ -173,7 +174,8 @@ func (t *Trace) restarts(p *specPlan, d *specDisk, at int) error {
 		}
 		image := t.after(d.image, d.events[:k])
 		ends := k == len(d.events) || k == 0 || t.Events[d.events[k]].Event.Position != t.Events[d.events[k-1]].Event.Position
-		if survived = k >= old && ends && image.is(&found, &memory, ev.Event.Commit, votes); survived {
+		survived = k >= old && ends && image.is(&found, &memory, ev.Event.Commit, votes)
+		if survived {
 			d.close(p, last, at)
 		}
 	}

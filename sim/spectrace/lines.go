@@ -58,7 +58,8 @@ func (t *Trace) Lines() (Run, error) {
 			at = &voter
 		}
 		*at++
-		w.node[seat], w.posts[seat].ph = *at, "f"
+		w.node[seat] = *at
+		w.posts[seat].ph = "f"
 	}
 	w.number()
 	for i := range t.Events {
@@ -119,7 +120,8 @@ func (w *specWriter) value(digest uint64) int {
 // settle takes in the state that an event tells.
 func (w *specWriter) settle(seat core.Seat, e *core.Event) {
 	p := &w.posts[seat]
-	p.com, p.ph = e.Commit, "f"
+	p.com = e.Commit
+	p.ph = "f"
 	if w.t.Voters().Has(seat) {
 		p.pro = w.ballots[e.Promised]
 	}

@@ -126,10 +126,12 @@ func (a *app) appliedOn(call *arakoonInvocation, name string) (core.Instance, er
 
 // awaitApplied waits until the node has applied goal, or has come no further for as long as patience.
 func awaitApplied(ctx context.Context, s *realnet.Server, goal core.Instance, patience time.Duration) error {
-	progress, movedAt := uint64(0), time.Now()
+	progress := uint64(0)
+	movedAt := time.Now()
 	for st := s.Status(); st.Applied < goal; st = s.Status() {
 		if now := uint64(st.Applied) + st.Install.Chunks; now != progress {
-			progress, movedAt = now, time.Now()
+			progress = now
+			movedAt = time.Now()
 		} else if time.Since(movedAt) > patience {
 			return fmt.Errorf("this node has instance %d of %d, and gets no further", st.Applied, goal)
 		}

@@ -78,20 +78,24 @@ func (c *arakoonInvocation) applyOption(o *arakoonOption, args []string) error {
 		}
 	}
 	if o.action {
-		c.action, c.args = o.name, args
+		c.action = o.name
+		c.args = args
 		return nil
 	}
 	switch o.name {
 	case "-config":
 		c.config = args[0]
 	case "-left":
-		c.left, c.hasLeft = args[0], true
+		c.left = args[0]
+		c.hasLeft = true
 	case "-right":
-		c.right, c.hasRight = args[0], true
+		c.right = args[0]
+		c.hasRight = true
 	case "-max_results":
 		c.maxResults, _ = strconv.Atoi(args[0]) // checked above
 	case "-value":
-		c.value, c.hasValue = args[0], true
+		c.value = args[0]
+		c.hasValue = true
 	case "-dump-values":
 		c.dumpValues = true
 	case "-tls-ca-cert":
@@ -102,7 +106,8 @@ func (c *arakoonInvocation) applyOption(o *arakoonOption, args []string) error {
 		c.tls.Key = args[0]
 	case "-tls-version":
 		var ok bool
-		if c.tlsVersion, ok = certs.ParseVersion(args[0]); !ok {
+		c.tlsVersion, ok = certs.ParseVersion(args[0])
+		if !ok {
 			return &usageError{fmt.Sprintf("wrong argument '%s'; option '%s' expects one of: 1.0 1.1 1.2 1.3.", args[0], o.name)}
 		}
 	default:

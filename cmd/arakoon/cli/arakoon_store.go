@@ -92,7 +92,8 @@ func (a *app) runArakoonLog(call *arakoonInvocation) error {
 		return err
 	}
 	defer d.Close()
-	name, w := filepath.Base(call.args[0]), bufio.NewWriter(a.stdout)
+	name := filepath.Base(call.args[0])
+	w := bufio.NewWriter(a.stdout)
 	err = tlog.ReadFile(d, ".", name, func(e core.Entry) (err error) {
 		if call.action == "--dump-tlog" {
 			_, err = fmt.Fprintf(w, "%d:%s\n", e.Instance, entryText(e.Value, call.dumpValues))
@@ -177,7 +178,8 @@ func verifyStore(w io.Writer, f storeFile) error {
 
 // walkRevised reads what can be read of a store's second tree, and reports each damaged page once.
 func walkRevised(f storeFile, damaged func(error)) mvcc.Walk {
-	enough, reported := errors.New("enough"), map[string]bool{}
+	enough := errors.New("enough")
+	reported := map[string]bool{}
 	return func(visit func(key string, value []byte) bool) error {
 		err := tree.RescueSecond(f, f.name, func(key, value []byte) error {
 			if !visit(string(key), value) {

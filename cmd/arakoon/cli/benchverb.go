@@ -64,7 +64,9 @@ func (a *app) bench(ctx context.Context, p *load.Plan) error {
 	if err != nil {
 		return err
 	}
-	p.Prefix, p.Timeout, p.Progress = cmp.Or(prefix, benchPrefix), a.flags.timeout, a.progressInPlace
+	p.Prefix = cmp.Or(prefix, benchPrefix)
+	p.Timeout = a.flags.timeout
+	p.Progress = a.progressInPlace
 	if err := p.Check(); err != nil {
 		return &usageError{err.Error()}
 	}

@@ -222,7 +222,8 @@ func askStatus(ctx context.Context, c *client.Client, name string) nodeStatus {
 	}
 	s.page.Role = roleOf[role]
 	master, err := c.AskMaster(ctx, name)
-	s.page.Master, s.page.Serving = master, master == name
+	s.page.Master = master
+	s.page.Serving = master == name
 	s.err = err
 	if at, err := c.GetTxID(ctx, name); err == nil {
 		s.page.Applied = uint64(at)

@@ -44,7 +44,8 @@ func (a *app) initCluster(c configfile.Cluster, args []string) (err error) {
 	if _, err := os.Lstat(path); err == nil {
 		return fmt.Errorf("%s exists. Next: name another file with --config, or change this one with arakoon config node", path)
 	}
-	if c.ID = a.flags.cluster; len(args) == 0 {
+	c.ID = a.flags.cluster
+	if len(args) == 0 {
 		if args, err = a.askForCluster(&c); err != nil {
 			return err
 		}
@@ -82,7 +83,8 @@ func (a *app) askForCluster(c *configfile.Cluster) (nodes []string, err error) {
 	}
 	var hosts string
 	ask("Addresses or host names of the nodes, three as a rule: ", &hosts)
-	if nodes = strings.Fields(strings.ReplaceAll(hosts, ",", " ")); len(nodes) == 0 && err == nil {
+	nodes = strings.Fields(strings.ReplaceAll(hosts, ",", " "))
+	if len(nodes) == 0 && err == nil {
 		return nil, &usageError{"a cluster needs a node: name them when asked, or as arguments"}
 	}
 	ask("Name of the cluster [arakoon]: ", &c.ID)
@@ -219,9 +221,11 @@ func (a *app) configCheck(path, node string) error {
 	}
 	verdict := path + " is fine"
 	if err != nil {
-		findings, verdict = append(findings, err.Error()), "a node would not start with "+path
+		findings = append(findings, err.Error())
+		verdict = "a node would not start with " + path
 	} else if len(findings) > 0 {
-		err, verdict = errors.New("warnings"), "a node would start with "+path+", in spite of this"
+		err = errors.New("warnings")
+		verdict = "a node would start with " + path + ", in spite of this"
 	}
 	if a.isJSON() {
 		_ = a.json(object{"file": path, "ok": err == nil, "findings": findings}) // the exit code tells as much

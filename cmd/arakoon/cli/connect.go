@@ -32,7 +32,8 @@ func (a *app) clientConfig() (*config.Config, error) {
 func overrideTLS(cfg *config.Config, files certs.Paths) error {
 	t := &cfg.TLS
 	if files.CA != "" {
-		t.CA, t.Service = files.CA, true
+		t.CA = files.CA
+		t.Service = true
 	}
 	if files.Cert == "" && files.Key == "" {
 		return nil
@@ -40,7 +41,8 @@ func overrideTLS(cfg *config.Config, files certs.Paths) error {
 	if name, ok := strings.CutSuffix(files.Cert, ".crt"); ok {
 		files.Key = cmp.Or(files.Key, name+".key")
 	}
-	switch t.Cert, t.Key = files.Cert, files.Key; {
+	t.Cert, t.Key = files.Cert, files.Key
+	switch {
 	case t.Cert == "" || t.Key == "":
 		return &usageError{"a certificate and its key go together: give --tls-cert and --tls-key"}
 	case t.CA == "":

@@ -39,8 +39,10 @@ func (a *app) spoolOutputs() (flush func()) {
 	// A closed pipe would end the process, and a terminal may stop one in the background
 	// that writes to it.
 	signal.Ignore(syscall.SIGPIPE, syscall.SIGTTOU)
-	out, errw := nodelog.NewSpool(a.stdout), nodelog.NewSpool(unblockCrashOutput(a.stderr))
-	a.stdout, a.stderr = out, errw
+	out := nodelog.NewSpool(a.stdout)
+	errw := nodelog.NewSpool(unblockCrashOutput(a.stderr))
+	a.stdout = out
+	a.stderr = errw
 	log.SetOutput(errw) // the standard library's servers write there
 	return func() { nodelog.EndSpools(out, errw) }
 }

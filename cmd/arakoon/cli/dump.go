@@ -98,13 +98,16 @@ func (d *dumpReader) trackLine(a *app, line string) (bool, error) {
 		if d.inside {
 			return true, errTruncatedDump
 		}
-		d.inside, d.entries = true, 0
-		a.flags.hex, a.flags.base64 = form == " hex", form == " base64"
+		d.inside = true
+		d.entries = 0
+		a.flags.hex = form == " hex"
+		a.flags.base64 = form == " base64"
 		return true, nil
 	}
 	end := dumpEnd.FindStringSubmatch(line)
 	if end == nil {
-		if d.entries++; !d.inside {
+		d.entries++
+		if !d.inside {
 			d.warning = "no line says that this is all of it: it is from an older version, or a part, or was cut short"
 		}
 		return false, nil
@@ -114,7 +117,8 @@ func (d *dumpReader) trackLine(a *app, line string) (bool, error) {
 	}
 	d.inside = false
 	if missing := strings.TrimPrefix(end[2], "; "); missing != "" {
-		d.warning, d.damaged = missing, true
+		d.warning = missing
+		d.damaged = true
 	}
 	return true, nil
 }
@@ -127,7 +131,8 @@ func checkWhole(f *os.File) error {
 		return err // a pipe shows its end when it is there
 	}
 	const enough = 4096 // --dump-store has some lines before the dump
-	begin, end := make([]byte, min(info.Size(), enough)), make([]byte, min(info.Size(), 100))
+	begin := make([]byte, min(info.Size(), enough))
+	end := make([]byte, min(info.Size(), 100))
 	if _, err := f.ReadAt(begin, 0); err != nil {
 		return err
 	}

@@ -77,7 +77,8 @@ func permissionAdvice(path string) string {
 		at = next
 	}
 	info, err := os.Stat(at)
-	me, dir := os.Geteuid(), filepath.Dir(at)
+	me := os.Geteuid()
+	dir := filepath.Dir(at)
 	switch {
 	case err != nil:
 		return ""

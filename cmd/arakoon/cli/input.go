@@ -30,7 +30,9 @@ func (i *interruptibleReader) Read(p []byte) (int, error) {
 		n   int
 		err error
 	}
-	own, came := make([]byte, len(p)), make(chan result, 1) // own: nobody may write to p once this has returned
+	// own: nobody may write to p once this has returned
+	own := make([]byte, len(p))
+	came := make(chan result, 1)
 	go func() {
 		n, err := i.r.Read(own)
 		came <- result{n, err}

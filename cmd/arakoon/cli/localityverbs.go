@@ -110,7 +110,8 @@ of that datacentre holds it, and all before it too. It is put on the record.`,
 		Args:    cobra.ExactArgs(1),
 	}
 	if waive {
-		c.Use, c.Short = "waive DATACENTRE", "go on without a datacentre that is lost"
+		c.Use = "waive DATACENTRE"
+		c.Short = "go on without a datacentre that is lost"
 		c.Long = `Go on without a datacentre that is lost: updates are counted without it, until it is
 restored. A majority of the voters must be in reach. What is acknowledged from then on
 may be missing there, so that datacentre alone can no longer prove everything. It is

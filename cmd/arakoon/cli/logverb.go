@@ -150,9 +150,11 @@ func instance(i core.Instance) string {
 // size prints bytes for people.
 func size(n int64) string {
 	units := []string{"B", "KiB", "MiB", "GiB", "TiB"}
-	v, k := float64(n), 0
+	v := float64(n)
+	k := 0
 	for v >= 1024 && k < len(units)-1 {
-		v, k = v/1024, k+1
+		v = v / 1024
+		k++
 	}
 	if k == 0 {
 		return fmt.Sprintf("%d B", n)

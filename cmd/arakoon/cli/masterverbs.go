@@ -22,9 +22,11 @@ func (a *app) masterVerb() *cobra.Command {
   arakoon master move arakoon_1`,
 	}
 	show := a.whoMasterVerb()
-	show.Use, show.Example = "show", "  arakoon master show"
+	show.Use = "show"
+	show.Example = "  arakoon master show"
 	release := a.dropMasterVerb()
-	release.Use, release.Example = "release [NODE]", "  arakoon master release\n  arakoon master release arakoon_0"
+	release.Use = "release [NODE]"
+	release.Example = "  arakoon master release\n  arakoon master release arakoon_0"
 	release.Long += " The same as drop-master."
 	c.AddCommand(show, release, a.masterMoveVerb())
 	return c

@@ -187,7 +187,8 @@ func (a *app) changeMembers(cmd *cobra.Command, o core.Order, names []string) er
 		return err
 	}
 	for i, name := range names {
-		if o.Node = (core.Member{Name: name}); newcomers != nil {
+		o.Node = (core.Member{Name: name})
+		if newcomers != nil {
 			n := newcomers[i]
 			o.Node.Datacentre, o.Node.Witness, o.Node.Address = n.Datacentre, n.Witness, n.Address().String()
 		}
@@ -248,10 +249,12 @@ func (a *app) orderConfig(verb core.Verb, names []string) (file *config.Config, 
 
 // progressLines returns a function that prints what has changed, at most a line a second.
 func (a *app) progressLines() func(string) {
-	said, at := "", time.Now()
+	said := ""
+	at := time.Now()
 	return func(line string) {
 		if line != said && time.Since(at) >= time.Second {
-			said, at = line, time.Now()
+			said = line
+			at = time.Now()
 			fmt.Fprintln(a.stderr, "waiting: "+line)
 		}
 	}

@@ -165,7 +165,8 @@ func (r *rows) row(cells ...string) error {
 	if _, err := fmt.Fprintln(r.w, strings.Join(cells, "\t")); err != nil {
 		return err
 	}
-	if r.pending++; r.pending%flushEvery == 0 {
+	r.pending++
+	if r.pending%flushEvery == 0 {
 		return r.end()
 	}
 	return nil

@@ -87,7 +87,8 @@ func proveOptions(cfg *config.Config, dc string) (prove.Options, error) {
 		var names []string
 		for i := range cfg.Nodes {
 			if name := cfg.Nodes[i].Datacentre; name != "" && known[name] {
-				names, known[name] = append(names, name), false
+				names = append(names, name)
+				known[name] = false
 			}
 		}
 		return o, &usageError{fmt.Sprintf("no node of %s is in datacentre %s; there are: %s", cfg.File, dc, strings.Join(names, " "))}

@@ -170,7 +170,8 @@ func (r *remote) save(ctx context.Context, w io.Writer, size int64, progress fun
 	const step = 1 << 20
 	for done := int64(0); done < size; {
 		n, err := io.CopyN(w, r.r, min(step, size-done))
-		if done += n; errors.As(err, new(*os.PathError)) {
+		done += n
+		if errors.As(err, new(*os.PathError)) {
 			return err // it is w that failed
 		}
 		if err != nil {

@@ -106,7 +106,8 @@ var steps = map[string]struct{ minArgs, maxArgs int }{
 
 // step adds one line to the sequence.
 func (a *app) step(s *client.Sequence, words []string) error {
-	name, args := words[0], words[1:]
+	name := words[0]
+	args := words[1:]
 	arity, known := steps[name]
 	switch {
 	case !known:
@@ -170,13 +171,15 @@ func splitWords(line string) ([]string, error) {
 			if err != nil {
 				return nil, err
 			}
-			words, line = append(words, word), rest
+			words = append(words, word)
+			line = rest
 		default:
 			end := strings.IndexAny(line, " \t")
 			if end < 0 {
 				end = len(line)
 			}
-			words, line = append(words, line[:end]), line[end:]
+			words = append(words, line[:end])
+			line = line[end:]
 		}
 	}
 }

@@ -19,10 +19,12 @@ func (o *nodeOptions) findFile(config, dir, listen string) (err error) {
 	if _, err := os.Lstat(configfile.System); config == "" && err == nil {
 		config = configfile.System
 	}
-	if o.config = config; config != "" && dir == "" {
+	o.config = config
+	if config != "" && dir == "" {
 		return nil
 	}
-	if dir = cmp.Or(dir, configfile.StateDir()); dir == "" {
+	dir = cmp.Or(dir, configfile.StateDir())
+	if dir == "" {
 		return &usageError{"this user has no home: give --dir DIR, or --config FILE"}
 	}
 	node, err := configfile.ParseNode(listen)

@@ -129,7 +129,8 @@ func protectionLines(all []members.Protection) (lines []string) {
 			said = append(said, "warning: "+w)
 		}
 		for _, s := range said {
-			if nodes[s] = append(nodes[s], p.Node); len(nodes[s]) == 1 {
+			nodes[s] = append(nodes[s], p.Node)
+			if len(nodes[s]) == 1 {
 				sentences = append(sentences, s)
 			}
 		}

@@ -205,7 +205,8 @@ restarted. After "tls ca add" it is the new CA that signs, and all get new keys.
   arakoon tls renew --days 90`,
 		Args: cobra.NoArgs,
 	}
-	end, unchecked := daysFlag(c), uncheckedFlag(c)
+	end := daysFlag(c)
+	unchecked := uncheckedFlag(c)
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		until, err := end()
 		if err != nil {

@@ -171,7 +171,8 @@ func (a *app) userListVerb() *cobra.Command {
 		var list []object
 		t := a.table("USER", "TOKEN", "ROLES")
 		for _, u := range users {
-			grants, texts := []object{}, []string{}
+			grants := []object{}
+			texts := []string{}
 			for _, g := range u.Grants {
 				grants, texts = append(grants, a.grantObject(g)), append(texts, g.String())
 			}

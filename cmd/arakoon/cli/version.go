@@ -40,7 +40,8 @@ func functionsText(names []string) string {
 
 // revision says of which commit this build is, and when that was made.
 func revision() (commit, built string) {
-	commit, built = "unknown", "unknown"
+	commit = "unknown"
+	built = "unknown"
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
 			switch s.Key {

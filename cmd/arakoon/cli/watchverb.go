@@ -139,7 +139,8 @@ func (w *prefixWatch) deliver(ctx context.Context, b client.Batch) error {
 		fmt.Fprintln(w.app.stderr, "the watch goes on")
 	}
 	header := !w.begun && w.app.flags.output == outputTable
-	w.begun, w.outage = true, false
+	w.begun = true
+	w.outage = false
 	switch {
 	case isClosedPipe(w.app.stdout):
 		return errNobodyReads
@@ -232,7 +233,9 @@ func (w *prefixWatch) object(b client.Batch) object {
 func (w *prefixWatch) execute(ctx context.Context, r watchRow) error {
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", w.command)
 	cmd.Env = append(os.Environ(), "ARAKOON_INSTANCE="+r.instance, "ARAKOON_CHANGE="+r.change, "ARAKOON_KEY="+r.key)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(r.value), w.app.stdout, w.app.stderr
+	cmd.Stdin = bytes.NewReader(r.value)
+	cmd.Stdout = w.app.stdout
+	cmd.Stderr = w.app.stderr
 	cmd.Cancel, cmd.WaitDelay = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }, commandGrace
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that what it has started ends with it
 	switch err := cmd.Run(); {

@@ -75,7 +75,7 @@ func TestEachRuleCanFail(t *testing.T) {
 		{"skip in an end-to-end test", e2eTests + "/faults/a_test.go", `import "testing"; func f(t *testing.T) { t.Skip() }`, "guards nothing"},
 		{"simulator's command line meets realnet", "sim/cli/a.go", own + `realnet/wire"`, "never meet"},
 		{"unfinished", "README.md", "TO" + "DO: more", "is finished"},
-		{"planted bug", "core/a.go", "func f() bool { return Planted(Bu" + "gVoteBeforeSync) }", "sources have none"},
+		{"planted bug", "core/a.go", "func f() bool { return Injected(Bu" + "gVoteBeforeSync) }", "sources have none"},
 		{"machine path", "docs/a.md", "see /wor" + "k/main", "means nothing on another"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

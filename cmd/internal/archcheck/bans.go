@@ -223,7 +223,8 @@ func checkTestHabits(s *source) []finding {
 // checkRaced wants a name that "make test" knows where a test of a pure package
 // starts goroutines: the others run without the race detector, ten times faster.
 func (s *source) checkRaced() []finding {
-	started, named := token.NoPos, false
+	started := token.NoPos
+	named := false
 	ast.Inspect(s.AST, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.GoStmt:

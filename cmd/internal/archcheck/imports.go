@@ -24,7 +24,7 @@ const simtest = "sim/simtest"
 const simCLI = "sim/cli"
 
 // mutantSwitches is imported only by the instrumented copies that "mutate random" builds.
-const mutantSwitches = "sim/planted/mutant"
+const mutantSwitches = "sim/mutants/mutant"
 
 // etcdPort is the one package that links gRPC.
 const etcdPort = "realnet/etcd"

@@ -33,7 +33,8 @@ func checkLimitRows(tree []*source) (all []finding) {
 
 // limitRows returns the first columns of the table of limits.
 func limitRows(s *source) map[string]finding {
-	rows, inside := map[string]finding{}, false
+	rows := map[string]finding{}
+	inside := false
 	for i, line := range strings.Split(s.Text, "\n") {
 		if strings.HasPrefix(line, "## ") {
 			inside = line == limitsTitle

@@ -13,7 +13,7 @@ var badWords = []struct {
 }{
 	{regexp.MustCompile(`\b(TO[D]O|FIX[M]E|XX[X])\b`), "an unfinished thing is finished, or an issue"},
 	{regexp.MustCompile(`(^|[\s"'(=])/(wor[k]|roo[t]|hom[e]/\w+|User[s]/\w+)/`), "a path of one machine means nothing on another"},
-	{regexp.MustCompile(`\bPlanted\(Bu[g]`), "a planted bug stays in sim/planted: sources have none"},
+	{regexp.MustCompile(`\bInjected\(Bu[g]`), "a planted bug stays in sim/mutants: sources have none"},
 	{regexp.MustCompile(`(?i)\bbash_job[s]\b`), "a path of one machine means nothing on another"},
 }
 

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/sim/planted/mutant"
+	"github.com/openvstorage/arakoon-go/sim/mutants/mutant"
 )
 
 // campaign hunts a sample of the changes.

@@ -116,7 +116,8 @@ func leaveOut(leave map[string]bool, changes []change, complaints []byte) (found
 		}
 		for k := range changes {
 			if s := &changes[k]; s.Line == line && strings.HasSuffix(string(m[1]), s.File) && !leave[s.String()] {
-				leave[s.String()], found = true, true
+				leave[s.String()] = true
+				found = true
 			}
 		}
 	}

@@ -8,13 +8,13 @@
 // # Planted bugs
 //
 // A planted bug is a rule left out on purpose, behind a switch. The sources of
-// production have none of it. What a planted build has besides stands in sim/planted:
+// production have none of it. What a planted build has besides stands in sim/mutants:
 // one patch per directory, which puts the guards ("unless this bug is planted") into
 // copies of the sources, and _files, which are whole (the table of bugs, and the switches).
 // "go build -overlay" then takes the copies in place of the sources.
 //
-// So to plant a bug: overlay, edit the copies under bin/.planted, add its line to
-// sim/planted/_files/core/bugs.go, save, and let "arakoon-sim-planted mutants --seek 1000 NAME"
+// So to plant a bug: overlay, edit the copies under bin/.mutants, add its line to
+// sim/mutants/_files/core/bugs.go, save, and let "arakoon-sim-mutants mutants --seek 1000 NAME"
 // find the seed that shows it. Where a change of a source breaks a patch, overlay
 // says which, and leaves what has no place any more beside the copies (.rej): put that
 // in by hand, remove the .rej files, and save.

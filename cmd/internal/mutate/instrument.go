@@ -59,7 +59,7 @@ func (in *instrumenter) instrument() ([]byte, error) {
 	if len(in.changes) == 0 {
 		return in.src, nil
 	}
-	in.insert(in.offset(file.Name.End()), 0, `; import "`+modulePath+`/sim/planted/mutant"`)
+	in.insert(in.offset(file.Name.End()), 0, `; import "`+modulePath+`/sim/mutants/mutant"`)
 	return in.written(), nil
 }
 

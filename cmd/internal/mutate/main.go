@@ -10,9 +10,9 @@ const usage = `usage: mutate [--patches DIR] [--out DIR] overlay | edit FILE... 
        mutate random [FLAGS]
 
 Run it in the root of the repository. "overlay" prints a path for
-"go build -tags planted -overlay PATH ./cmd/arakoon-sim". --patches is the directory
-of the patches (default sim/planted). --out is the directory for the patched copies
-(default bin/.planted). "random --help" lists its flags.`
+"go build -tags mutants -overlay PATH ./cmd/arakoon-sim". --patches is the directory
+of the patches (default sim/mutants). --out is the directory for the patched copies
+(default bin/.mutants). "random --help" lists its flags.`
 
 func main() {
 	if err := run(os.Args[1:]); err != nil {
@@ -25,7 +25,7 @@ func run(args []string) error {
 	if len(args) > 0 && args[0] == "random" {
 		return random(args[1:])
 	}
-	t := tree{root: ".", patches: "sim/planted", copies: "bin/.planted"}
+	t := tree{root: ".", patches: "sim/mutants", copies: "bin/.mutants"}
 	if len(args) > 2 && args[0] == "--patches" {
 		t.patches, t.copies = args[1], filepath.Join("bin", "."+filepath.Base(args[1]))
 		args = args[2:]

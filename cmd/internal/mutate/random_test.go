@@ -23,7 +23,7 @@ func TestInstrument(t *testing.T) {
 	in := &instrumenter{name: "p.go", src: []byte(before), next: 1}
 	got, err := in.instrument()
 	require.NoError(t, err)
-	want := `package p; import "github.com/openvstorage/arakoon-go/sim/planted/mutant"
+	want := `package p; import "github.com/openvstorage/arakoon-go/sim/mutants/mutant"
 
 func f(a, b int) bool {
 	if ((mutant.On(1) || (a < b || mutant.On(3) && a == b)) && mutant.Not(2)) && ((mutant.On(4) || !odd(b)) && mutant.Not(5)) {

@@ -47,7 +47,8 @@ var (
 
 // readDump reads what TLC wrote with -dump dot,actionlabels.
 func readDump(r io.Reader) (graph, error) {
-	g, names := newGraph(), map[string]print{}
+	g := newGraph()
+	names := map[string]print{}
 	type edge struct{ from, action, to string }
 	var edges []edge
 	lines := bufio.NewScanner(r)

@@ -110,7 +110,8 @@ func (o *outcome) message(number, severity int, text string) {
 	default:
 		// What comes after a violation only describes it.
 		if severity == errorSeverity && o.End == endUnknown {
-			o.End, o.Error = endError, text
+			o.End = endError
+			o.Error = text
 		}
 	}
 }
@@ -119,7 +120,9 @@ func (o *outcome) violated(property string) {
 	if o.End == endViolated {
 		return
 	}
-	o.End, o.Property, o.Error = endViolated, property, ""
+	o.End = endViolated
+	o.Property = property
+	o.Error = ""
 }
 
 // state notes the action that led to a state of the counterexample.

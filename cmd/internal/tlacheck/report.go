@@ -76,7 +76,8 @@ func text(r result) string {
 func measured(r result) string {
 	m := r.model
 	if m.Expect != expectSampled {
-		m.States, m.Depth = r.Outcome.States, r.Outcome.Depth
+		m.States = r.Outcome.States
+		m.Depth = r.Outcome.Depth
 	}
 	if r.Outcome.Property != "" {
 		m.Property = r.Outcome.Property

@@ -86,7 +86,8 @@ func (c *checker) run(ctx context.Context, m model) (outcome, time.Duration, err
 	cmd := exec.CommandContext(ctx, c.java, c.arguments(m, folder)...)
 	cmd.Dir = c.dir
 	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.Stdout = &out
+	cmd.Stderr = &out
 	ran := cmd.Run()
 	if ctx.Err() != nil {
 		return outcome{}, 0, fmt.Errorf("stopped: %w", context.Cause(ctx))

@@ -41,7 +41,8 @@ func (b *batch) module() string {
 	ballots, instances := 1, 1
 	var records []string
 	for _, r := range b.runs {
-		ballots, instances = max(ballots, r.Ballots), max(instances, r.Instances)
+		ballots = max(ballots, r.Ballots)
+		instances = max(instances, r.Instances)
 		records = append(records, `[a |-> "Reset", n |-> 1]`)
 		for i := range r.Lines {
 			records = append(records, record(&r.Lines[i]))
@@ -53,7 +54,8 @@ func (b *batch) module() string {
 		n := min(tupleLines, len(records))
 		name := "T" + strconv.Itoa(len(tuples))
 		fmt.Fprintf(&out, "%s == <<\n%s>>\n", name, strings.Join(records[:n], ",\n"))
-		tuples, records = append(tuples, name), records[n:]
+		tuples = append(tuples, name)
+		records = records[n:]
 	}
 	fmt.Fprintf(&out, "Trace == %s\n====\n", strings.Join(tuples, ` \o `))
 	return out.String()

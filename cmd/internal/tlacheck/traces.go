@@ -127,7 +127,8 @@ func (t *tracer) accept(ctx context.Context, runs []*sampled) error {
 // tell names the run of a line, and prints it with those before it.
 func (b *batch) tell(line int) string {
 	for _, r := range b.runs {
-		if line--; line <= len(r.Lines) {
+		line--
+		if line <= len(r.Lines) {
 			at := line - 1
 			text := fmt.Sprintf("seed %d, line %d (arakoon-sim trace --seed %d)", r.seed, line, r.seed)
 			for i := max(0, at-5); i <= at && i >= 0; i++ {

@@ -23,7 +23,9 @@ type Landing struct {
 // of it. A place that the other file durably doesn't have takes nothing. n = 0
 // disarms it.
 func (m *Mem) LieOnSync(n int, lands func(Op) Landing) {
-	m.faults.syncIn, m.faults.syncAs, m.faults.lands = n, SyncLies, lands
+	m.faults.syncIn = n
+	m.faults.syncAs = SyncLies
+	m.faults.lands = lands
 }
 
 // goAstray carries out a sync that lies.

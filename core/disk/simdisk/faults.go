@@ -80,7 +80,11 @@ func (f *memFile) cutShort(p []byte, off int64) {
 // Misread lets the n-th next read of a file go astray, once: it gives what stands shift
 // bytes further in the file, or, if shift is 0, what stood in its place when this was called.
 func (m *Mem) Misread(n int, shift int64) {
-	m.faults.readIn, m.faults.again, m.faults.shift, m.faults.old, m.faults.misled = n, false, shift, nil, false
+	m.faults.readIn = n
+	m.faults.again = false
+	m.faults.shift = shift
+	m.faults.old = nil
+	m.faults.misled = false
 	if shift != 0 {
 		return
 	}
@@ -122,10 +126,12 @@ func (f *faults) misread(n *inode, p []byte, off int64) {
 	if f.shift == 0 {
 		from = f.old[n]
 	}
-	if off += f.shift; f.shift == 0 || off >= 0 && off < from.size {
+	off += f.shift
+	if f.shift == 0 || off >= 0 && off < from.size {
 		clear(p[from.readAt(p, off):])
 	}
-	f.old, f.misled = nil, true
+	f.old = nil
+	f.misled = true
 }
 
 // Crashed reports whether FailAfter has struck.

@@ -53,7 +53,8 @@ func (g *image) readAt(p []byte, off int64) int {
 		} else {
 			clear(part)
 		}
-		p, off = p[len(part):], off+int64(len(part))
+		p = p[len(part):]
+		off += int64(len(part))
 	}
 	return n
 }
@@ -73,12 +74,14 @@ func (g *image) writeAt(p []byte, off int64) {
 			copy(g.writable(c)[at:], part)
 		default:
 			g.change()
-			g.chunks[c], g.own[c] = (*chunk)(part), false
+			g.chunks[c] = (*chunk)(part)
+			g.own[c] = false
 			if zero {
 				g.chunks[c] = nil
 			}
 		}
-		p, off = p[len(part):], off+int64(len(part))
+		p = p[len(part):]
+		off += int64(len(part))
 	}
 }
 
@@ -90,7 +93,8 @@ func (g *image) writable(c int) *chunk {
 		if old := g.chunks[c]; old != nil {
 			*fresh = *old
 		}
-		g.chunks[c], g.own[c] = fresh, true
+		g.chunks[c] = fresh
+		g.own[c] = true
 	}
 	return g.chunks[c]
 }
@@ -115,10 +119,12 @@ func (g *image) resize(size int64) {
 	n := int((size + chunkBytes - 1) / chunkBytes)
 	if n <= len(g.chunks) {
 		clear(g.chunks[n:]) // for whoever collects them
-		g.chunks, g.own = g.chunks[:n], g.own[:n]
+		g.chunks = g.chunks[:n]
+		g.own = g.own[:n]
 	} else {
 		more := n - len(g.chunks)
-		g.chunks, g.own = append(g.chunks, make([]*chunk, more)...), append(g.own, make([]bool, more)...)
+		g.chunks = append(g.chunks, make([]*chunk, more)...)
+		g.own = append(g.own, make([]bool, more)...)
 	}
 	g.size = size
 }

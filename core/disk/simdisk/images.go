@@ -13,8 +13,10 @@ import (
 // operations, as after a process crash: no handle and no lock leads to it.
 func (m *Mem) Clone() *Mem {
 	c := NewMem(m.capacity)
-	c.nodes, c.counters = m.nodes, m.counters
-	c.freed, c.showFreed = m.freed, m.showFreed
+	c.nodes = m.nodes
+	c.counters = m.counters
+	c.freed = m.freed
+	c.showFreed = m.showFreed
 	nodes := map[*inode]*inode{}
 	node := func(n *inode) *inode {
 		if n != nil && nodes[n] == nil {
@@ -32,12 +34,14 @@ func (m *Mem) Clone() *Mem {
 		for name, n := range e.durable {
 			e.durable[name] = node(n)
 		}
-		c.dirs[p], dirs[d] = e, e
+		c.dirs[p] = e
+		dirs[d] = e
 	}
 	clone := func(ops []*pendingOp) (copies []*pendingOp) {
 		for _, op := range ops {
 			q := *op
-			q.node, q.dir = node(op.node), dirs[op.dir]
+			q.node = node(op.node)
+			q.dir = dirs[op.dir]
 			copies = append(copies, &q)
 		}
 		return copies
@@ -69,7 +73,8 @@ func (m *Mem) Version(p string) Version {
 func (m *Mem) Images(limit int, torn bool) iter.Seq2[string, *Mem] {
 	return func(yield func(string, *Mem) bool) {
 		free := m.effective()
-		choices, tearable := m.subsets(free), free
+		choices := m.subsets(free)
+		tearable := free
 		if !torn {
 			tearable = nil
 		}

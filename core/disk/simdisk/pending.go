@@ -78,7 +78,8 @@ func (m *Mem) bySector() {
 			n := min(disk.SectorSize-int(off%disk.SectorSize), len(data))
 			parts = append(parts, pendingOp{Op: Op{Kind: OpWrite, Path: op.Path, Off: off, Len: n}, node: op.node, data: data[:n]})
 			all = append(all, &parts[len(parts)-1])
-			data, off = data[n:], off+int64(n)
+			data = data[n:]
+			off += int64(n)
 		}
 	}
 	m.pending = all
@@ -191,7 +192,9 @@ func (op *pendingOp) apply(f Fate) {
 }
 
 func (op *pendingOp) applyWrite(f Fate) {
-	n, off, data := op.node, op.Off, op.data
+	n := op.node
+	off := op.Off
+	data := op.data
 	cut := min(max(f.Cut, 0), len(data))
 	switch f.Kind {
 	case Kept:
@@ -199,11 +202,13 @@ func (op *pendingOp) applyWrite(f Fate) {
 	case TornHead:
 		data = data[:cut]
 	case TornTail:
-		data, off = data[cut:], off+int64(cut)
+		data = data[cut:]
+		off += int64(cut)
 	case Garbled:
 		data = garble(len(data), f.Seed)
 	case GarbledSector:
-		data, off = garble(disk.SectorSize, f.Seed), off/disk.SectorSize*disk.SectorSize
+		data = garble(disk.SectorSize, f.Seed)
+		off = off / disk.SectorSize * disk.SectorSize
 	default:
 		panic(fmt.Sprintf("disk: fate %d of a write", f.Kind))
 	}
@@ -296,7 +301,8 @@ func (m *Mem) PowerLoss(fate func(Op) Fate) {
 // powerLoss is PowerLoss by index of the pending operation.
 func (m *Mem) powerLoss(fate func(i int) Fate) {
 	m.bySector()
-	o, h := newOrders(), m.newHoles()
+	o := newOrders()
+	h := m.newHoles()
 	for i, op := range m.pending {
 		if !o.possible(op) {
 			o.note(op)
@@ -314,7 +320,8 @@ func (m *Mem) powerLoss(fate func(i int) Fate) {
 			h.lands(op)
 		}
 	}
-	m.pending, m.stale = nil, nil
+	m.pending = nil
+	m.stale = nil
 	for _, d := range m.dirs { // each on its own: the order can't matter
 		d.visible = maps.Clone(d.durable)
 		for _, n := range d.durable {

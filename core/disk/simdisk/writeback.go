@@ -46,7 +46,9 @@ func (m *Mem) FailSyncAs(n int, f SyncFault, lost func(Op) bool) {
 	if f >= syncFaultEnd {
 		panic(fmt.Sprintf("disk: sync fault %d", f))
 	}
-	m.faults.syncIn, m.faults.syncAs, m.faults.syncLost = n, f, lost
+	m.faults.syncIn = n
+	m.faults.syncAs = f
+	m.faults.syncLost = lost
 }
 
 // FailSync lets the n-th next sync (1: the next) of a file or directory fail
@@ -187,6 +189,7 @@ func (f *memFile) syncAs(fault SyncFault, lost func(Op) bool) error {
 // owes reports, once, that an earlier error is this handle's to tell.
 func (f *memFile) owes() bool {
 	told := f.errors == f.n.errors && !f.n.late
-	f.errors, f.n.late = f.n.errors, false
+	f.errors = f.n.errors
+	f.n.late = false
 	return !told
 }

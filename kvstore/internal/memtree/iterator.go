@@ -52,7 +52,8 @@ func (it *Iterator[V]) Last() bool {
 	if it.root == nil {
 		return false
 	}
-	it.path, it.node = it.path[:0], it.root
+	it.path = it.path[:0]
+	it.node = it.root
 	it.enterLeaf(down)
 	return true
 }
@@ -78,7 +79,8 @@ const (
 // leaveLeaf goes to the nearest entry of the next leaf in a direction.
 func (it *Iterator[V]) leaveLeaf(direction int) bool {
 	for len(it.path) > 0 {
-		it.place, it.path = it.path[len(it.path)-1], it.path[:len(it.path)-1]
+		it.place = it.path[len(it.path)-1]
+		it.path = it.path[:len(it.path)-1]
 		if i := it.index + direction; i >= 0 && i < len(it.node.children) {
 			it.enter(i)
 			it.enterLeaf(direction)

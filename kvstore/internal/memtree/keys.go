@@ -88,7 +88,8 @@ func (k *keys) insert(i int, key string) {
 	copy(k.heads[i+1:], k.heads[i:k.count])
 	copy(k.whole[i+1:], k.whole[i:k.count])
 	k.whole[i] = key
-	if k.count++; k.count > 1 && strings.HasPrefix(key, k.prefix) {
+	k.count++
+	if k.count > 1 && strings.HasPrefix(key, k.prefix) {
 		k.heads[i] = headOf(key[len(k.prefix):])
 	} else {
 		k.setPrefix(k.longestPrefix())

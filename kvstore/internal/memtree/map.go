@@ -61,7 +61,8 @@ func (m *Map[V]) Set(key string, value V) {
 // Slot returns the place of a key's value, to be read and written before the next call of any method. A
 // missing key is added with the zero value; the Map then holds keep(key), which must be equal to key.
 func (m *Map[V]) Slot(key string, keep func(string) string) *V {
-	if m.ownRoot(); m.root.full() {
+	m.ownRoot()
+	if m.root.full() {
 		m.root = newInner(m.owner, &keys{owner: m.owner}, []*node[V]{m.root}, m.root.size)
 		m.root.splitChild(0)
 	}

@@ -22,7 +22,10 @@ func newLeaf[V any](o *owner, k *keys, values []V) *node[V] {
 		node[V]
 		room [maxKeys]V
 	})
-	n.keys, n.values, n.size, n.owner = k, append(n.room[:0], values...), len(values), o
+	n.keys = k
+	n.values = append(n.room[:0], values...)
+	n.size = len(values)
+	n.owner = o
 	return &n.node
 }
 
@@ -32,7 +35,10 @@ func newInner[V any](o *owner, k *keys, children []*node[V], size int) *node[V] 
 		node[V]
 		room [maxKeys + 1]*node[V]
 	})
-	n.keys, n.children, n.size, n.owner = k, append(n.room[:0], children...), size, o
+	n.keys = k
+	n.children = append(n.room[:0], children...)
+	n.size = size
+	n.owner = o
 	return &n.node
 }
 
@@ -90,7 +96,8 @@ func (n *node[V]) slot(key string, keep func(string) string) (value *V, added bo
 		n.splitChild(i)
 		i = n.childFor(key)
 	}
-	if value, added = n.children[i].slot(key, keep); added {
+	value, added = n.children[i].slot(key, keep)
+	if added {
 		n.size++
 	}
 	return value, added
@@ -156,7 +163,8 @@ func (n *node[V]) removeFromChildren(from string, count int) (removed int) {
 			i++
 			continue
 		}
-		if n.children = slices.Delete(n.children, i, i+1); len(n.children) > 0 {
+		n.children = slices.Delete(n.children, i, i+1)
+		if len(n.children) > 0 {
 			separator := max(i-1, 0)
 			n.ownKeys().remove(separator, separator+1)
 		}

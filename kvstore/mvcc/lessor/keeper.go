@@ -55,9 +55,11 @@ func (k *Keeper) NoteLease(l mvcc.Lease) { k.notes.leases.Set(l.ID, l) }
 
 // NoteState takes in the key space after an instance that has changed it. It may fail with mvcc.ErrUnreadable.
 func (k *Keeper) NoteState(r mvcc.Reader) (err error) {
-	n, maxBytes := &k.notes, k.compaction.Bytes
+	n := &k.notes
+	maxBytes := k.compaction.Bytes
 	n.counters, err = mvcc.ReadCounters(r)
-	if n.overflowing = 0; err == nil && maxBytes > 0 && n.counters.HistoryBytes > maxBytes {
+	n.overflowing = 0
+	if err == nil && maxBytes > 0 && n.counters.HistoryBytes > maxBytes {
 		n.overflowing, err = mvcc.CompactionFor(r, maxBytes)
 	}
 	return err
@@ -66,7 +68,10 @@ func (k *Keeper) NoteState(r mvcc.Reader) (err error) {
 // Load begins anew with a state that has not come by applying updates; r is nil if the feature is off.
 // Not during Apply. It may fail with mvcc.ErrUnreadable.
 func (k *Keeper) Load(r mvcc.Reader) error {
-	k.notes, k.counters, k.compaction.ages, k.compaction.overflowing = notes{}, mvcc.Counters{}, nil, 0
+	k.notes = notes{}
+	k.counters = mvcc.Counters{}
+	k.compaction.ages = nil
+	k.compaction.overflowing = 0
 	k.leases.forget()
 	if r == nil {
 		return nil

@@ -109,7 +109,8 @@ func (ls *leases) insert(now core.Time, l *lease) {
 	if l.Renewed {
 		return
 	}
-	if ls.unrenewed++; ls.unrenewed == 1 {
+	ls.unrenewed++
+	if ls.unrenewed == 1 {
 		ls.tickAt = now.Add(tickPeriod)
 	}
 }
@@ -147,8 +148,10 @@ func (ls *leases) sweep() {
 	left := leasesPerSweep
 	ls.start.sweeping = false
 	ls.byID.Ascend(ls.start.next, func(id int64, l *lease) bool {
-		if left--; left < 0 {
-			ls.start.sweeping, ls.start.next = true, id
+		left--
+		if left < 0 {
+			ls.start.sweeping = true
+			ls.start.next = id
 			return false
 		}
 		ls.settle(l)
@@ -175,7 +178,8 @@ func (ls *leases) settle(l *lease) {
 
 // find returns a lease whose deadline counts.
 func (ls *leases) find(id int64) (l *lease, found bool) {
-	if l, found = ls.byID.Get(id); found {
+	l, found = ls.byID.Get(id)
+	if found {
 		ls.settle(l)
 	}
 	return l, found
@@ -233,7 +237,8 @@ func (ls *leases) requests(now core.Time, clock int64) (requests []mvcc.Request)
 func (ls *leases) expire(now core.Time) (refs []mvcc.LeaseRef) {
 	var keys, bytes int64
 	ls.byDeadline.Scan(func(l *lease) bool {
-		keys, bytes = keys+l.Keys, bytes+l.Bytes
+		keys += l.Keys
+		bytes += l.Bytes
 		if l.deadline > now || len(refs) > 0 && (keys > maxExpiringKeys || bytes > maxExpiringBytes) {
 			return false
 		}

@@ -105,7 +105,8 @@ func (h *history) olderFound(image *simdisk.Mem) error {
 	}
 	newest, older := 0, 1
 	if st.Slots[1].Newest {
-		newest, older = 1, 0
+		newest = 1
+		older = 0
 	}
 	if st.Slots[older].Bad != "" || st.Slots[older].Checkpoint == 0 {
 		return nil

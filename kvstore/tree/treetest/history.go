@@ -141,7 +141,9 @@ func (h *history) create() error {
 	if err != nil {
 		return err
 	}
-	h.tree, h.sure, h.exists = t, 1, true
+	h.tree = t
+	h.sure = 1
+	h.exists = true
 	return nil
 }
 
@@ -155,7 +157,8 @@ func (h *history) changes(i core.Instance) bothChanges {
 	if i < h.secondFrom {
 		return c
 	}
-	switch c.second = h.secondProfile.changes(h.rng); h.rng.IntN(6) {
+	c.second = h.secondProfile.changes(h.rng)
+	switch h.rng.IntN(6) {
 	case 0:
 		c.first = &changes{}
 	case 1:
@@ -167,7 +170,8 @@ func (h *history) changes(i core.Instance) bothChanges {
 // begin starts the checkpoint of an instance.
 func begin(t *tree.Tree, i core.Instance, c bothChanges) *tree.Checkpoint {
 	m := metaOf(i)
-	if m.TwoTrees = c.second != nil; m.TwoTrees {
+	m.TwoTrees = c.second != nil
+	if m.TwoTrees {
 		return t.BeginBoth(m, c.first, c.second)
 	}
 	return t.Begin(m, c.first)

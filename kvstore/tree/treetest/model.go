@@ -73,7 +73,8 @@ func (m entries) with(c *changes) entries {
 		})
 	})
 	for _, e := range c.edits {
-		if delete(out, e.Key); !e.Deleted {
+		delete(out, e.Key)
+		if !e.Deleted {
 			out[e.Key] = string(e.Value)
 		}
 	}
@@ -174,7 +175,8 @@ func (m entries) compare(r *tree.Root) error {
 	}
 	n := len(keys)
 	for ok := c.Last(); ok; ok = c.Prev() {
-		if n--; n < 0 || string(c.Key()) != keys[n] {
+		n--
+		if n < 0 || string(c.Key()) != keys[n] {
 			return fmt.Errorf("backwards: %.40q at %d", c.Key(), n)
 		}
 	}

@@ -158,7 +158,8 @@ func (a *Authority) extend(end time.Time) error {
 	if err != nil {
 		return err
 	}
-	a.trusted[slices.Index(a.trusted, a.signer)], a.signer = renewed, renewed
+	a.trusted[slices.Index(a.trusted, a.signer)] = renewed
+	a.signer = renewed
 	return writeCertificates(a.CAPath(), a.trusted...)
 }
 

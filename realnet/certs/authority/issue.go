@@ -128,7 +128,10 @@ func (a *Authority) Renew(end time.Time) ([]Issued, error) {
 
 func (a *Authority) renewOne(old Issued, end time.Time) error {
 	template := *old.Certificate
-	template.AuthorityKeyId, template.SubjectKeyId, template.SignatureAlgorithm = nil, nil, x509.UnknownSignatureAlgorithm // of other keys
+	// of other keys
+	template.AuthorityKeyId = nil
+	template.SubjectKeyId = nil
+	template.SignatureAlgorithm = x509.UnknownSignatureAlgorithm
 	if !a.signs(old.Certificate) {
 		return a.issueWithNewKey(old.Name, &template, end)
 	}

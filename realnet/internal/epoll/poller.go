@@ -65,7 +65,8 @@ func (p *Poller) Run(round func([]Event)) {
 	_ = p.raw.Read(func(epoll uintptr) (done bool) { // its error says that the Poller is closed
 		for {
 			events := ready.fetch(epoll)
-			if round(events); len(events) < maxEvents {
+			round(events)
+			if len(events) < maxEvents {
 				return false
 			}
 			runtime.Gosched()

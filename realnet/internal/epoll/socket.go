@@ -68,7 +68,10 @@ func (s *Socket) NetConn() net.Conn { return s.TCPConn }
 // Allow lets the next reads of a polled socket take so many bytes from the kernel. It bounds the work
 // of TLS, which reads on by itself while records have no data. A Write ends the allowance: within a Read,
 // TLS writes only to answer a key update, which is costly.
-func (s *Socket) Allow(bytes int) { s.allowance, s.drained = bytes, bytes == 0 }
+func (s *Socket) Allow(bytes int) {
+	s.allowance = bytes
+	s.drained = bytes == 0
+}
 
 // Drained reports whether the reads since Allow have taken all that the kernel had. Otherwise the Poller
 // may not report the socket again.
@@ -85,7 +88,8 @@ func (s *Socket) Read(b []byte) (int, error) {
 		return 0, ErrWouldBlock
 	}
 	n, err := s.transfer.do(s.raw, readNow, b)
-	s.allowance, s.drained = s.allowance-n, n < len(b)
+	s.allowance -= n
+	s.drained = n < len(b)
 	if n == 0 && err == nil {
 		return 0, io.EOF
 	}
@@ -104,7 +108,8 @@ func (s *Socket) Write(b []byte) (int, error) {
 }
 
 func (s *Socket) writePolled(b []byte) error {
-	s.allowance, s.drained = 0, false
+	s.allowance = 0
+	s.drained = false
 	if len(s.unsent) == 0 && len(b) > 0 {
 		n, err := s.transfer.do(s.raw, writeNow, b)
 		if err != nil && !errors.Is(err, ErrWouldBlock) {
@@ -130,7 +135,8 @@ func (s *Socket) Flush() error {
 		return nil
 	}
 	n, err := s.TCPConn.Write(s.unsent)
-	if s.unsent = s.unsent[n:]; err == nil {
+	s.unsent = s.unsent[n:]
+	if err == nil {
 		s.unsent = nil
 	}
 	return err
@@ -149,9 +155,11 @@ type transfer struct {
 func (t *transfer) run(fd uintptr) { t.n, t.err = t.systemCall(fd, t.bytes) }
 
 func (t *transfer) do(raw syscall.RawConn, systemCall func(uintptr, []byte) (int, error), b []byte) (int, error) {
-	t.systemCall, t.bytes = systemCall, b
+	t.systemCall = systemCall
+	t.bytes = b
 	closed := raw.Control(t.onDescriptor)
-	if t.bytes = nil; closed != nil {
+	t.bytes = nil
+	if closed != nil {
 		return 0, closed
 	}
 	return t.n, t.err

@@ -50,9 +50,13 @@ func (s *Stopwatch) End(now time.Time) {
 func (s *Stopwatch) rotate(now time.Time) {
 	switch age := now.Sub(s.windowStart); {
 	case age >= 2*maxWindow:
-		s.previousMax, s.max, s.windowStart = 0, 0, now
+		s.previousMax = 0
+		s.max = 0
+		s.windowStart = now
 	case age >= maxWindow:
-		s.previousMax, s.max, s.windowStart = s.max, 0, now
+		s.previousMax = s.max
+		s.max = 0
+		s.windowStart = now
 	}
 }
 

@@ -15,13 +15,15 @@ import (
 // control group, one of the groups around that, or the machine, whichever has least. root is
 // where proc and sys are: "/". Where nothing can be read there is no limit.
 func MemoryLimit(root string) (limit int64, from string) {
-	limit, from = machineMemory(root), "the machine's memory"
+	limit = machineMemory(root)
+	from = "the machine's memory"
 	for _, g := range memoryGroups(root) {
 		for dir := g.path; ; dir = path.Dir(dir) { // a group has no more than those around it
 			for _, name := range g.files {
 				file := path.Join(g.mount, dir, name)
 				if n, ok := readLimit(filepath.Join(root, file)); ok && n < limit {
-					limit, from = n, file
+					limit = n
+					from = file
 				}
 			}
 			if dir == "/" {

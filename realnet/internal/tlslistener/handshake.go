@@ -43,7 +43,8 @@ func (p *Port) shakeHands(s *socket) *Conn {
 	bundle, _ := p.cfg.Files.Last() // not Current: a file that hangs must not hold up a connection
 	conn := &Conn{socket: s, Encrypted: true}
 	encrypted := tls.Server(s, p.serverConfig(bundle, conn))
-	conn.Conn, s.shaking = encrypted, true
+	conn.Conn = encrypted
+	s.shaking = true
 	err := encrypted.Handshake()
 	s.endTurn()
 	s.shaking = false
@@ -61,13 +62,16 @@ func (p *Port) shakeHands(s *socket) *Conn {
 // conn gets is proved only if the handshake succeeds.
 func (p *Port) serverConfig(b *certs.Bundle, conn *Conn) *tls.Config {
 	c := p.cfg.Protocol.Config()
-	c.Certificates, c.ClientCAs, c.ClientAuth = []tls.Certificate{*b.Certificate}, b.Pool, tls.RequestClientCert
+	c.Certificates = []tls.Certificate{*b.Certificate}
+	c.ClientCAs = b.Pool
+	c.ClientAuth = tls.RequestClientCert
 	c.NextProtos = p.cfg.NextProtocols
 	if p.cfg.Mutual {
 		c.ClientAuth = tls.RequireAnyClientCert
 	}
 	c.VerifyConnection = func(s tls.ConnectionState) error {
-		if conn.Identity, conn.Unverified = b.Identify(s.PeerCertificates); p.cfg.Mutual {
+		conn.Identity, conn.Unverified = b.Identify(s.PeerCertificates)
+		if p.cfg.Mutual {
 			return conn.Unverified
 		}
 		return nil

@@ -58,7 +58,8 @@ func cutString16(b []byte) (s string, rest []byte, ok bool) {
 		return "", nil, false
 	}
 	n := int(binary.LittleEndian.Uint16(b))
-	if b = b[2:]; n > len(b) {
+	b = b[2:]
+	if n > len(b) {
 		return "", nil, false
 	}
 	return string(b[:n]), b[n:], true
@@ -69,10 +70,13 @@ func DecodeHello(b []byte) (h Hello, err error) {
 	if len(b) < 2 {
 		return h, ErrMalformed
 	}
-	h.Oldest, h.Newest, b = b[0], b[1], b[2:]
+	h.Oldest = b[0]
+	h.Newest = b[1]
+	b = b[2:]
 	for _, field := range []*string{&h.Cluster, &h.From, &h.To} {
 		var ok bool
-		if *field, b, ok = cutString16(b); !ok || len(*field) > MaxName {
+		*field, b, ok = cutString16(b)
+		if !ok || len(*field) > MaxName {
 			return h, ErrMalformed
 		}
 	}

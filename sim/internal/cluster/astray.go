@@ -48,7 +48,8 @@ func (n *Node) executes(i core.Instance, v core.Value) core.Value {
 	if !ok || len(set.Value) == 0 || !n.W.mayStray(n) {
 		return v
 	}
-	n.Strays, n.Astray = false, true
+	n.Strays = false
+	n.Astray = true
 	n.W.Counts[config.FaultAstray]++
 	n.W.Line(trace.Disk, n.Id(), "executes instance %d wrongly", i)
 	set.Value = slices.Clone(set.Value)

@@ -20,7 +20,8 @@ import (
 // build draws the build of a node's next process.
 func (n *Node) build() {
 	w := n.W
-	n.Speaks, n.Needs = core.Version, 0
+	n.Speaks = core.Version
+	n.Needs = 0
 	if n.upgraded || w.Healed || w.Choose(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideBuild, choice.Odds{PPM: w.Opts.Older, Ways: 1}) == 0 {
 		return
 	}

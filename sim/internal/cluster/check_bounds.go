@@ -68,7 +68,8 @@ func Crowded(seat core.Seat, jobs []*RunningJob) *oracle.Violation {
 	var out [replica.JobKinds]int
 	for _, r := range jobs {
 		k := r.Job.Kind
-		if out[k]++; out[k] > atOnce(k) {
+		out[k]++
+		if out[k] > atOnce(k) {
 			return oracle.Violated("bounded-resources", "n%d has %d jobs of the kind %s under way at once, of at most %d", seat, out[k], k, atOnce(k))
 		}
 	}

@@ -40,7 +40,8 @@ func (l *Liveness) restBegins() {
 
 // restEnds judges the cluster when it was at rest for long enough, which it reports.
 func (l *Liveness) restEnds() bool {
-	w, c := l.W, &l.calm
+	w := l.W
+	c := &l.calm
 	took := w.Now - c.since
 	if !c.half && took >= rules.CalmFor/2*w.longestPeriod() {
 		c.half, c.syncs, c.later, c.Top = true, l.syncs(), l.Stood, w.Truth.Ghost.Prefix

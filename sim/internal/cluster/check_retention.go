@@ -55,7 +55,8 @@ func (n *Node) Asked(from core.Seat, m *core.Fetch) {
 func (n *Node) hearsLate() {
 	for seat := range n.Fed {
 		if f := &n.Fed[seat]; f.late {
-			f.read, f.late = n.Clk.At(n.W.Now), false
+			f.read = n.Clk.At(n.W.Now)
+			f.late = false
 		}
 	}
 }
@@ -68,7 +69,10 @@ func (n *Node) OffersSnapshot(to core.Seat) {
 }
 
 // FeedsNobody forgets what peers asked for.
-func (n *Node) FeedsNobody() { n.Fed, n.wasFed = [config.MaxNodes]fed{}, [config.MaxNodes]fed{} }
+func (n *Node) FeedsNobody() {
+	n.Fed = [config.MaxNodes]fed{}
+	n.wasFed = [config.MaxNodes]fed{}
+}
 
 // mayHold reports whether a peer held the log when the node last had to look at it, or
 // later.
@@ -113,7 +117,8 @@ func (n *Node) Removes(segment uint64, given int64) *oracle.Violation {
 func (n *Node) looksAfter(kind replica.JobKind) {
 	removed := n.Disk.Counters().Removed
 	if kind == replica.JobCheckpoint || kind == replica.JobImport || removed != n.removed {
-		n.worked, n.removed = n.W.Now, removed
+		n.worked = n.W.Now
+		n.removed = removed
 	}
 }
 

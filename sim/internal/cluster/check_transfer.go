@@ -55,7 +55,8 @@ func (n *Node) reminded(now core.Time, env *core.Envelope, m *core.Identity) *or
 		return nil
 	}
 	s := n.Replica.Status(now)
-	c, own := n.W.Truth.Ghost.Configuration(s.Commit+1), n.Ledger.MemberAt(s.Commit+1)
+	c := n.W.Truth.Ghost.Configuration(s.Commit + 1)
+	own := n.Ledger.MemberAt(s.Commit + 1)
 	id := cmp.Or(m.AckedBy, own)
 	if id == 0 || id < own || c.Voter(env.From).Incarnation != env.FromInc && env.Epoch <= c.From {
 		return nil
@@ -98,7 +99,8 @@ func (n *Node) Asks(now core.Time, out *replica.Output) *oracle.Violation {
 		return found
 	}
 	if s := n.Replica.Status(now); !s.Install.Running {
-		n.transfer, n.Awaits = rules.Transfer{}, rules.Awaited{Took: n.Awaits.Took}
+		n.transfer = rules.Transfer{}
+		n.Awaits = rules.Awaited{Took: n.Awaits.Took}
 		n.Source.Ends(now, &s)
 	}
 	return found
@@ -109,7 +111,8 @@ func (n *Node) Asks(now core.Time, out *replica.Output) *oracle.Violation {
 func (n *Node) silentFor(now core.Time) *oracle.Violation {
 	a := &n.Awaits
 	if a.First == 0 {
-		a.First, a.Began = now, n.W.Now
+		a.First = now
+		a.Began = n.W.Now
 		return nil
 	}
 	turns := 15

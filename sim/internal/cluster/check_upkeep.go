@@ -15,7 +15,8 @@ const MaxTended = 500
 func (n *Node) Tends(kind replica.JobKind) *oracle.Violation {
 	switch kind {
 	case replica.JobUpkeep:
-		if n.Tended++; n.Tended == 1 {
+		n.Tended++
+		if n.Tended == 1 {
 			files, _ := n.Disk.List(LogDir)
 			n.toTend = len(files)
 		}

@@ -130,9 +130,12 @@ func (c *Client) Send(r *Request) {
 	w := c.w
 	c.tries++
 	c.Current = r
-	r.try, r.Node, r.Sent = c.tries, c.master, w.Now
+	r.try = c.tries
+	r.Node = c.master
+	r.Sent = w.Now
 	if r.Op.Strength != workload.Consistent {
-		r.Node, r.Op.Stamp = c.weakTarget(), c.stamp
+		r.Node = c.weakTarget()
+		r.Op.Stamp = c.stamp
 	}
 	r.Outcome = Pending
 	if r.Op.Update != nil && r.Encoded == nil {
@@ -264,7 +267,8 @@ func (c *Client) learn(r *Request) {
 
 // request takes a request in at a node.
 func (n *Node) request(e *Event) {
-	w, r := n.W, e.Req
+	w := n.W
+	r := e.Req
 	switch {
 	case r.Pipe != nil && (!n.Up || e.Life != n.Life):
 		r.Pipe.unreached()
@@ -297,7 +301,8 @@ func (n *Node) read(r *Request) {
 	w := n.W
 	w.Stats.Reads++
 	n.Reads++
-	rep, life := n.Replica, n.Life
+	rep := n.Replica
+	life := n.Life
 	var taken oracle.Offer
 	view, at, ok := rep.Reads().Serve(func() core.Time {
 		taken = n.offers()
@@ -410,7 +415,8 @@ func (n *Node) Answer(a *replica.Answer) {
 		n.finish(r, a.View, a.Instance)
 	default:
 		n.W.Checks.Acknowledged(n, a.Instance)
-		r.result, r.Applied = kvstore.ResultOf(a.Result), a.Result
+		r.result = kvstore.ResultOf(a.Result)
+		r.Applied = a.Result
 		r.Instance = a.Instance
 		n.checkVersion(r)
 		n.Reply(r, Success)
@@ -443,7 +449,8 @@ func (n *Node) Reply(r *Request, o outcome) {
 // obeyed ends an operator's order.
 func (n *Node) obeyed(r *Request, err error) {
 	if err != nil {
-		r.Refused, r.err = err.Error(), err
+		r.Refused = err.Error()
+		r.err = err
 		n.Reply(r, NothingHappened)
 		return
 	}
@@ -502,7 +509,8 @@ func (n *Node) offers() oracle.Offer {
 func (r *Request) Words() string {
 	var asked, got any = r.Op.Update, r.result
 	if r.Op.Query != nil {
-		asked, got = r.Op.Query, r.Reply
+		asked = r.Op.Query
+		got = r.Reply
 	}
 	text := model.Words(asked)
 	if r.Outcome == Success {

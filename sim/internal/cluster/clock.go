@@ -46,7 +46,9 @@ func (c *Clock) When(i core.Time) int64 {
 
 // SetRate begins a new piece at true time t.
 func (c *Clock) SetRate(t int64, ppm int64) {
-	c.Base, c.Since, c.Ppm = c.At(t), t, ppm
+	c.Base = c.At(t)
+	c.Since = t
+	c.Ppm = ppm
 }
 
 // Never is later than everything in a run.
@@ -68,7 +70,9 @@ func (n *Node) Suspend(until int64) {
 	n.Pause(until)
 	if w.Opts.Drift || role == core.RoleFollower || role == core.RoleLearner {
 		w.Line(trace.Clock, n.Id(), "its clock stops, too")
-		n.ClockStopped, n.StoodFrom, n.ppmLater = true, w.Now, n.Clk.Ppm
+		n.ClockStopped = true
+		n.StoodFrom = w.Now
+		n.ppmLater = n.Clk.Ppm
 		n.Clk.SetRate(w.Now, -choice.Million)
 	}
 }

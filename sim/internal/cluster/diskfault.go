@@ -80,7 +80,8 @@ func (f *storeFile) Sync() error {
 		s.behind++
 	}
 	if s.aim == aimStore || s.aim > aimStore && s.aim == s.behind {
-		way, id := s.way, s.id
+		way := s.way
+		id := s.id
 		*s = storeFault{}
 		if !f.n.W.Healed {
 			f.n.failSyncAs(way, id)

@@ -28,9 +28,16 @@ func (n *Node) Exchange(d *simdisk.Mem, holds *oracle.Ledger) {
 	w.Truth.Proposals.Retire(&old)
 	w.Truth.Steps.Wiped(n.Seat)
 	*n.Ledger = *holds
-	n.Disk, n.NoRoom, n.Judged = d, 0, JudgedStore{}
-	n.Hurt, n.Rotten, n.liedAt, n.Gap = holds.Hurt, false, nil, NoGap
-	n.Exchanged, n.exchangedAt, n.Unopened = n.Exchanged+1, w.Truth.Ghost.Prefix, true
+	n.Disk = d
+	n.NoRoom = 0
+	n.Judged = JudgedStore{}
+	n.Hurt = holds.Hurt
+	n.Rotten = false
+	n.liedAt = nil
+	n.Gap = NoGap
+	n.Exchanged++
+	n.exchangedAt = w.Truth.Ghost.Prefix
+	n.Unopened = true
 }
 
 // ReplaceDisk gives the node an empty disk.

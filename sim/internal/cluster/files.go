@@ -100,14 +100,16 @@ func (n *Node) Cover() core.Instance {
 	if err != nil || !n.Disk.Intact(StorePath, 0, PageSize) && !n.Disk.Intact(StorePath, PageSize, PageSize) || !n.pagesIntact(metaPages) {
 		return 0
 	}
-	cover, any := core.Instance(0), false
+	cover := core.Instance(0)
+	any := false
 	for off := int64(0); off+PageSize <= int64(len(b)); off += PageSize {
 		slot := b[off:]
 		if string(slot[:8]) != magic || !n.Disk.Intact(StorePath, off, PageSize) || oracle.Le.Uint64(slot[16:]) == 0 {
 			continue
 		}
 		if applied := core.Instance(oracle.Le.Uint64(slot[24:])); !any || applied < cover {
-			cover, any = applied, true
+			cover = applied
+			any = true
 		}
 	}
 	return cover

@@ -93,7 +93,8 @@ func (n *Node) judgeBase(w *Wound) Harm {
 // until it has learned what that held, unless all that it held is under the checkpoint, and a neighbour tells
 // what it was.
 func (n *Node) judgeSegment(w *Wound, segment uint64) Harm {
-	newest, s := n.NewestSegment(), n.Ledger.Places[segment]
+	newest := n.NewestSegment()
+	s := n.Ledger.Places[segment]
 	switch {
 	case s == nil || len(s.List) == 0:
 		return Harm{Gap: GapRepair} // what a start makes of it depends on what else is there

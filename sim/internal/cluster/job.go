@@ -54,7 +54,8 @@ func (n *Node) run(j *replica.Job) {
 		r.crash = w.Choose(id, choice.DecideJobCrash, n.crashOdds(j.Kind))
 	}
 	for _, other := range n.Jobs {
-		r.Beside[other.Job.Kind], other.Beside[j.Kind] = true, true
+		r.Beside[other.Job.Kind] = true
+		other.Beside[j.Kind] = true
 	}
 	n.Jobs = append(n.Jobs, r)
 	w.Report(Crowded(n.Seat, n.Jobs))
@@ -144,7 +145,8 @@ const resultLate = 50_000 // ppm
 // home brings a job's result to the owner: at once, or behind some of its turns. That of
 // a sync is judged at once.
 func (n *Node) home(r *RunningJob) {
-	w, late := n.W, 0
+	w := n.W
+	late := 0
 	if r.Job.Kind != replica.JobSync && !w.Healed {
 		late = w.Choose(choice.Identity{A: n.Id(), B: uint8(r.Job.Kind), N: r.N}, choice.DecideResult, choice.Odds{PPM: resultLate, Ways: len(w.Laws.Sync)})
 	}
@@ -233,11 +235,19 @@ func (n *Node) Stopped(err error) {
 
 // End forgets everything that was in the memory of the process.
 func (n *Node) End() {
-	n.Up, n.Turning, n.closing, n.Paused = false, false, false, 0
+	n.Up = false
+	n.Turning = false
+	n.closing = false
+	n.Paused = 0
 	n.ClockGoesOn()
 	n.forgetsAgain()
-	n.Replica, n.Machine, n.LastLocal, n.Led = nil, nil, 0, false
-	n.Inbox, n.Jobs, n.storeFault = nil, nil, storeFault{}
+	n.Replica = nil
+	n.Machine = nil
+	n.LastLocal = 0
+	n.Led = false
+	n.Inbox = nil
+	n.Jobs = nil
+	n.storeFault = storeFault{}
 	for _, p := range n.pipes {
 		p.breaks()
 	}
@@ -248,9 +258,15 @@ func (n *Node) End() {
 			n.Waiting = append(n.Waiting, r)
 		}
 	}
-	n.held, n.pipes, n.called = nil, nil, nil
-	n.Installed, n.transfer, n.Awaits, n.Source = false, rules.Transfer{}, rules.Awaited{}, rules.Source{}
-	n.Upkeep, n.owed = rules.Upkeep{}, 0
+	n.held = nil
+	n.pipes = nil
+	n.called = nil
+	n.Installed = false
+	n.transfer = rules.Transfer{}
+	n.Awaits = rules.Awaited{}
+	n.Source = rules.Source{}
+	n.Upkeep = rules.Upkeep{}
+	n.owed = 0
 	n.FeedsNobody()
 	n.timerAt = Never
 	n.dropRequests()

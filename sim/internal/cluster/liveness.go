@@ -65,7 +65,8 @@ func (l *Liveness) spares() bool {
 	if l.longer || more == 0 {
 		return false
 	}
-	l.Until, l.longer = l.W.Now+more, true
+	l.Until = l.W.Now + more
+	l.longer = true
 	return true
 }
 

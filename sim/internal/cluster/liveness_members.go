@@ -18,7 +18,8 @@ const maxChanges = 2 * config.MaxNodes
 // unsettled says what is still to be done about members. A master that is broken for good may never
 // hear the node that it is about, and a cluster of the version before can't change them.
 func (l *Liveness) unsettled() (lacks []string) {
-	w, g := l.W, l.W.Truth.Ghost
+	w := l.W
+	g := l.W.Truth.Ghost
 	if g.Changing() {
 		return []string{fmt.Sprintf("the voters from instance %d on have chosen nothing", g.Newest().From)}
 	}
@@ -56,7 +57,8 @@ func (n *Node) unsettled() string {
 // assist has the operator do what no node can: let a disk vote that was replaced and is back, and give a
 // new file to a node without a vote that knows nobody to ask.
 func (l *Liveness) assist() {
-	w, voting := l.W, core.SeatSet(0)
+	w := l.W
+	voting := core.SeatSet(0)
 	for _, n := range l.present() {
 		if n.Ledger.Votes() {
 			voting = voting.With(n.Seat)
@@ -82,7 +84,10 @@ func (n *Node) Retired() bool {
 func (l *Liveness) followChanges() {
 	w := l.W
 	if at := w.Truth.Ghost.LastChange(); at != l.changedAt && l.changes < maxChanges {
-		l.changedAt, l.changes, l.calm, l.longer = at, l.changes+1, Calm{}, false
+		l.changedAt = at
+		l.changes++
+		l.calm = Calm{}
+		l.longer = false
 		l.Until = max(l.Until, w.Now+livenessBound*w.longestPeriod()+takesIn(&w.Opts, int64(w.Truth.Ghost.Delta)))
 	}
 }
@@ -90,7 +95,8 @@ func (l *Liveness) followChanges() {
 // abandoned reports whether the node has missed that it was removed, and no voter that it knows is one
 // any more. Nobody has a reason to call it.
 func (n *Node) abandoned() bool {
-	w, g := n.W, n.W.Truth.Ghost
+	w := n.W
+	g := n.W.Truth.Ghost
 	if g.Newest().Seats.Has(n.Seat) || !n.Ledger.VotesAt(w.Truth.Commits.Of(n.Seat)+1) || g.Members().Joining == n.Name() {
 		return false
 	}

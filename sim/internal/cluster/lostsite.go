@@ -71,7 +71,9 @@ func (l *Liveness) isWaived(done bool) {
 	if !done || l.site.waived {
 		return
 	}
-	l.site.waived, l.acked, l.marker = true, false, nil
+	l.site.waived = true
+	l.acked = false
+	l.marker = nil
 	l.W.Watch.Hit(MarkSiteLost)
 	for _, n := range l.present() {
 		l.W.Restart(n)

@@ -101,12 +101,15 @@ func (w *World) ordered(o *MemberOrder, r *Request) {
 	o.waiting = false
 	switch {
 	case r.Outcome == Success:
-		w.Nemesis.Ordered, o.Done = nil, true
+		w.Nemesis.Ordered = nil
+		o.Done = true
 		w.done(o, core.Seat(r.Node))
 	case r.Outcome == Unknown, errors.As(r.err, new(*replica.Pending)):
-		o.Repeated, o.Said = true, r.Refused
+		o.Repeated = true
+		o.Said = r.Refused
 	case r.err != nil && !replica.RefusedFor(r.err, core.ReasonNotMaster):
-		w.Nemesis.Ordered, o.Said = nil, r.Refused
+		w.Nemesis.Ordered = nil
+		o.Said = r.Refused
 	}
 }
 
@@ -120,7 +123,8 @@ func (w *World) done(o *MemberOrder, said core.Seat) {
 	}
 	n := w.Named(out)
 	w.Counts[config.FaultSwitchOff]++
-	if n.Off = true; n.Up {
+	n.Off = true
+	if n.Up {
 		w.Kill(true, n)
 	}
 	if o.Back > 0 {

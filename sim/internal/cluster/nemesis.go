@@ -184,7 +184,9 @@ func (w *World) Heal() {
 	w.loseSite()
 	w.LeaveOut()
 	for _, n := range w.Nodes {
-		n.Slow, n.Sluggish, n.NoRoom = 0, 0, w.Now
+		n.Slow = 0
+		n.Sluggish = 0
+		n.NoRoom = w.Now
 		if w.Opts.Drift {
 			n.SetRate(0)
 		}

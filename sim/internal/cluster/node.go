@@ -134,7 +134,9 @@ func (n *Node) Start() {
 	if n.Up || n.Gone || n.Off {
 		return
 	}
-	n.Life, n.Tended, n.unfrozen = n.Life+1, 0, 0
+	n.Life++
+	n.Tended = 0
+	n.unfrozen = 0
 	// A clock means nothing to another process: let it start anywhere.
 	n.Clk = Clock{Base: core.Time(choice.StreamKey(w.Seed, "clock") * uint64(n.Life+7*uint32(n.Seat)) >> 20), Since: w.Now, Ppm: n.Clk.Ppm}
 	n.Disk.FailAfter(-1)
@@ -168,7 +170,9 @@ func (n *Node) Start() {
 	if w.Nemesis.Away().Has(n.Seat) {
 		w.Fail("answer-in-time", "n%d started on another node's disk, and should refuse it", n.Seat)
 	}
-	n.Replica, n.Up, n.Late = r, true, false
+	n.Replica = r
+	n.Up = true
+	n.Late = false
 	n.MayStop = n.MayStop && (len(n.Disk.Stale()) > 0 || n.Disk.Owing())
 	w.Checks.Restarted(n)
 	n.Unopened = false
@@ -213,11 +217,13 @@ func (n *Node) openCrash() int {
 // isn't durable yet. So much rests on names that one in a few dozen ends, drawn by the
 // number of operations alone, met this moment too rarely.
 func (n *Node) mayDieUnnamed() {
-	w, ppm := n.W, min(4*n.W.Opts.JobCrash, choice.Million)
+	w := n.W
+	ppm := min(4*n.W.Opts.JobCrash, choice.Million)
 	if !n.Up {
 		ppm = n.W.Opts.OpenCrash / 4 // it starts
 	}
-	if n.renames++; !w.Healed && w.Choose(choice.Identity{A: n.Id(), N: n.renames}, choice.DecideUnnamed, choice.Odds{PPM: ppm, Ways: 1}) != 0 {
+	n.renames++
+	if !w.Healed && w.Choose(choice.Identity{A: n.Id(), N: n.renames}, choice.DecideUnnamed, choice.Odds{PPM: ppm, Ways: 1}) != 0 {
 		n.Disk.FailAfter(0)
 	}
 }
@@ -316,7 +322,8 @@ func (n *Node) turn() {
 	w := n.W
 	n.Turning = false
 	inputs := n.Inbox
-	n.Inbox, n.taken = n.taken, nil
+	n.Inbox = n.taken
+	n.taken = nil
 	for i := range inputs {
 		n.take(&inputs[i])
 		w.Checks.AfterEvent() // readers may look at any time
@@ -415,7 +422,8 @@ func (n *Node) setTimer(wake core.Time) {
 		return
 	}
 	at := max(n.Clk.When(wake), n.W.Now+1000)
-	if n.spins++; at > n.W.Now+1000 {
+	n.spins++
+	if at > n.W.Now+1000 {
 		n.spins = 0
 	}
 	n.W.Report(rules.Spinning(n.Seat, n.spins))

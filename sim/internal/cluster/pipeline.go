@@ -60,7 +60,8 @@ func (c *Client) pipelined() {
 // nextOperation returns what was refused before, else something new.
 func (c *Client) nextOperation() (op workload.Operation, any bool) {
 	if len(c.again) > 0 {
-		op, c.again = c.again[0], c.again[1:]
+		op = c.again[0]
+		c.again = c.again[1:]
 		return op, true
 	}
 	if int(c.n) >= c.w.Opts.Ops {
@@ -110,7 +111,8 @@ func (p *Pipe) send(together []*Request) {
 	lost := w.Choose(id, choice.DecideClientLose, choice.Odds{PPM: w.Opts.ClientLose, Ways: 1}) != 0
 	d := w.Net.Delay[w.Choose(id, choice.DecideClientDelay, w.Net.Delay.Odds())]
 	w.Push(Event{At: w.Now + 4*int64(w.Opts.Lease), Kind: evClientTimeout, Node: c.Id, Req: together[len(together)-1]})
-	if p.lost = p.lost || lost || w.Net.Unseen[p.Node.Id()] > w.Now; p.lost {
+	p.lost = p.lost || lost || w.Net.Unseen[p.Node.Id()] > w.Now
+	if p.lost {
 		p.endSoon(Unknown)
 		return
 	}
@@ -179,7 +181,8 @@ func (p *Pipe) end(o outcome) {
 	}
 	c := p.Client
 	w := c.w
-	p.over, c.Current = true, nil
+	p.over = true
+	c.Current = nil
 	p.shut()
 	for _, r := range p.Sent {
 		r.Outcome = o

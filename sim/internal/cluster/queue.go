@@ -25,7 +25,8 @@ func (k key) before(o key) bool { return k.at < o.at || k.at == o.at && k.seq < 
 func (q *Queue) Push(e Event) {
 	var slot uint32
 	if n := len(q.free); n > 0 {
-		slot, q.free = q.free[n-1], q.free[:n-1]
+		slot = q.free[n-1]
+		q.free = q.free[:n-1]
 		q.slab[slot] = e
 	} else {
 		slot = uint32(len(q.slab))

@@ -56,7 +56,8 @@ func (n *Node) finishLocal(r *Request, view replica.View, at core.Instance) {
 // NotBack judges that a process's weak reads don't go back, and takes this one in.
 func NotBack(seat core.Seat, last *core.Instance, at core.Instance) *oracle.Violation {
 	before := *last
-	if *last = at; at < before {
+	*last = at
+	if at < before {
 		return oracle.Violated("linearizable", "n%d served the state after instance %d, and before that, in the same process, the one after instance %d", seat, at, before)
 	}
 	return nil

@@ -34,17 +34,21 @@ var Rottings = map[config.Fault]rotting{ // never ranged over
 	}},
 	config.FaultUnreadable: {Make: func(d *simdisk.Mem, w *Wound, _ func() byte) error { return d.Unreadable(w.Path, w.Off) },
 		Shape: func(w *Wound, _ int64) bool {
-			w.Size, w.unreadable = 1, true
+			w.Size = 1
+			w.unreadable = true
 			return true
 		}},
 	config.FaultCutShort: {Make: func(d *simdisk.Mem, w *Wound, _ func() byte) error { return d.CutShort(w.Path, w.Off) },
 		Shape: func(w *Wound, size int64) bool {
-			w.Short, w.Size = true, size-w.Off
+			w.Short = true
+			w.Size = size - w.Off
 			return w.Size > 0
 		}},
 	config.FaultFileLost: {Make: func(d *simdisk.Mem, w *Wound, _ func() byte) error { return d.Lose(w.Path) },
 		Shape: func(w *Wound, size int64) bool {
-			w.Gone, w.Off, w.Size = true, 0, size
+			w.Gone = true
+			w.Off = 0
+			w.Size = size
 			return true
 		}},
 }
@@ -81,7 +85,9 @@ func (w *World) rot(class config.Fault, n *Node) {
 		return // something is pending there: another time
 	}
 	w.Counts[class]++
-	n.Hurt, n.Rotten, n.Ledger.Hurt = true, true, true
+	n.Hurt = true
+	n.Rotten = true
+	n.Ledger.Hurt = true
 	n.LookAt = 0 // exact-recovery looks at the next sync: a start may soon write anew what is damaged
 	w.Line(trace.Disk, n.Id(), "%v at offset %d of %s", class, at.Off, at.Path)
 	n.Excuse(h.Gap)
@@ -197,7 +203,10 @@ func (n *Node) lieOnce(class config.Fault, id choice.Identity) {
 	w := n.W
 	w.Line(trace.Disk, n.Id(), "its next sync lies: %v", class)
 	n.Excuse(GapRepair)
-	n.Hurt, n.Rotten, n.Ledger.Hurt, n.liedAt = true, true, true, &Wound{}
+	n.Hurt = true
+	n.Rotten = true
+	n.Ledger.Hurt = true
+	n.liedAt = &Wound{}
 	id.B = 2
 	n.evictLater(id)
 	id.B = 0

@@ -47,7 +47,8 @@ func (p *Pipe) received(first *Request) {
 func (p *Pipe) goOn() {
 	for !p.closed && p.mayGoOn() {
 		reads := p.came[0].Op.Query != nil
-		run, holds := 0, false
+		run := 0
+		holds := false
 		for run < len(p.came) && (p.came[run].Op.Query != nil) == reads && (reads || !holds) {
 			r := p.came[run]
 			holds = reads || command.MayClose(r.Op.Update)
@@ -113,7 +114,8 @@ func (n *Node) handCalls() {
 	}
 	late := min(n.W.Choose(choice.Identity{A: n.Id(), N: n.turns}, choice.DecideCallLate, choice.Odds{PPM: callLate, Ways: 3}), len(n.called))
 	calls := n.called[:len(n.called)-late]
-	if n.called = n.called[len(calls):]; late > 0 {
+	n.called = n.called[len(calls):]
+	if late > 0 {
 		n.turnSoon()
 	}
 	for _, r := range calls {
@@ -186,7 +188,10 @@ func (p *Pipe) refuse() {
 	p.shut()
 }
 
-func (p *Pipe) shut() { p.closed, p.came = true, nil }
+func (p *Pipe) shut() {
+	p.closed = true
+	p.came = nil
+}
 
 // breaks ends a connection that both ends see break, the client a little later.
 func (p *Pipe) breaks() {

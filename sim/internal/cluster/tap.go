@@ -38,7 +38,8 @@ func (n *Node) Scan() (found *oracle.Violation) {
 		found = oracle.Earlier(found, oracle.BeginsAbove(n.Seat, t.synced))
 	}
 	if n.Ledger.Whole {
-		n.Ledger.Founded, n.Ledger.Whole = false, false
+		n.Ledger.Founded = false
+		n.Ledger.Whole = false
 	}
 	for i := range t.synced {
 		found = oracle.Earlier(found, n.Ledger.Add(&t.synced[i], n.W.Truth.Ghost))
@@ -133,7 +134,9 @@ func (f *tapFile) WriteAt(p []byte, off int64) (int, error) {
 		f.t.err = fmt.Errorf("%s at %d: %w", f.path, off, err)
 	} else if b != nil {
 		b.Segment, _, _ = SegmentOf(f.path)
-		b.Off, b.Size, b.At = off, int64(len(p)), f.t.n.W.Now
+		b.Off = off
+		b.Size = int64(len(p))
+		b.At = f.t.n.W.Now
 		f.t.written[f.path] = append(f.t.written[f.path], *b)
 	}
 	return n, nil
@@ -142,7 +145,8 @@ func (f *tapFile) WriteAt(p []byte, off int64) (int, error) {
 // Sync implements disk.File.
 func (f *tapFile) Sync() error {
 	err := f.File.Sync()
-	if f.t.Failed = f.t.Failed || err != nil; err == nil {
+	f.t.Failed = f.t.Failed || err != nil
+	if err == nil {
 		f.t.synced = append(f.t.synced, oracle.AsItStands(f.t.written[f.path])...)
 		delete(f.t.written, f.path)
 	}

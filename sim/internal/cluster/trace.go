@@ -102,9 +102,11 @@ func (w *World) TraceMessage(node uint8, what string, env *core.Envelope) {
 	if env.Epoch != 0 {
 		epoch = fmt.Sprintf(" epoch=%d", env.Epoch)
 	}
-	arrow, other := "->", env.To
+	arrow := "->"
+	other := env.To
 	if what == "recv" {
-		arrow, other = "<-", env.From
+		arrow = "<-"
+		other = env.From
 	}
 	w.Line(trace.Message, node, "%s %s n%d %s%s", what, arrow, other, oracle.Describe(env.Msg), epoch)
 	if w.Listener != nil {

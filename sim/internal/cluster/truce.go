@@ -31,7 +31,8 @@ func (w *World) truce() {
 func (w *World) endTruce() {
 	w.note(trace.World, -1, "the truce is over")
 	w.Watch.Hit(MarkTruce)
-	w.Healed, w.truced = false, false
+	w.Healed = false
+	w.truced = false
 	w.takeBack(w.Live.site)
 	w.Live = Liveness{W: w, Stood: w.Live.Stood}
 	w.bringBack()

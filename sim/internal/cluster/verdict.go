@@ -44,7 +44,8 @@ func (w *World) fail(v *oracle.Violation) {
 	f := Failure{Check: v.Check, At: w.Now, Text: v.Text, Instances: v.Instances}
 	switch {
 	case w.Failure == nil:
-		w.Failure, w.failedAt = &f, w.Stats.Events
+		w.Failure = &f
+		w.failedAt = w.Stats.Events
 		w.note(trace.Failure, -1, "FAIL %s", &f)
 	case w.GoesOn && !w.fired(v.Check):
 		w.also = append(w.also, f)

@@ -87,12 +87,14 @@ func (k *watch) Traced(n *Node, e *core.Event) {
 		s.refused = false
 	case core.ActHandOver:
 		k.Hit(MarkHandOver)
-		k.handedOver, k.heir = k.w.Now, e.From
+		k.handedOver = k.w.Now
+		k.heir = e.From
 	case core.ActCatchUp:
 		k.Hit(MarkCaughtUp)
 		k.hitIf(n.recent(), MarkWipedLearns)
 	case core.ActInstall:
-		s.installed, s.fetching = true, false
+		s.installed = true
+		s.fetching = false
 		k.Hit(MarkSnapshot)
 		k.hitIf(n.recent(), MarkWipedLearns)
 	case core.ActSetting:
@@ -143,7 +145,8 @@ func (k *watch) Sent(env *core.Envelope) {
 		n.OffersSnapshot(env.To)
 	case *core.SnapshotFetch:
 		k.hitIf(!m.Begin && s.fetching && s.source != env.To, MarkSnapshotResumed)
-		s.fetching, s.source = true, env.To
+		s.fetching = true
+		s.source = env.To
 	default: // says nothing rare
 	}
 }
@@ -263,7 +266,8 @@ func (k *watch) Holds(seat core.Seat) {
 	lease := int64(k.w.Opts.Lease)
 	released := k.handedOver > 0 && k.w.Now-k.handedOver < lease
 	k.hitIf(k.holder != core.NoSeat && k.holder != seat && k.w.Now-k.heldAt < lease/8 && !released, MarkCloseCall)
-	k.holder, k.heldAt = seat, k.w.Now
+	k.holder = seat
+	k.heldAt = k.w.Now
 }
 
 // goesLong takes in a read that finds no view under a lease.

@@ -42,21 +42,37 @@ var BareThemes = []theme{
 		o.calm(FaultRestart)
 		o.Nodes, o.Misread, o.Leases, o.Ops, o.Keys, o.Bulk = 1, choice.Million, choice.Pick(s, 4, 6), choice.Pick(s, 30, 100), 1, 10
 		o.shortLog()
-		o.MaxEntries, o.FreezeEntries, o.Period = choice.Pick(s, 4, 8), 4, 1
+		o.MaxEntries = choice.Pick(s, 4, 8)
+		o.FreezeEntries = 4
+		o.Period = 1
 	}},
 	{"bare memory", func(o *Options, s *choice.Stream) { // that is full, since checkpoints stall, while masters change
 		o.calm(FaultDropMaster)
-		o.Nodes, o.Think, o.Ops, o.Keys = choice.Pick(s, 2, 3), "busy", 100, 1
-		o.Bulk, o.FreezeEntries, o.Stall, o.Orders = 30, 1, 300_000, 300_000
+		o.Nodes = choice.Pick(s, 2, 3)
+		o.Think = "busy"
+		o.Ops = 100
+		o.Keys = 1
+		o.Bulk = 30
+		o.FreezeEntries = 1
+		o.Stall = 300_000
+		o.Orders = 300_000
 	}},
 	{"bare reads", func(o *Options, s *choice.Stream) { // of what was damaged under a process that keeps hardly anything in memory
 		o.calm(FaultFlip)
 		if s.Below(2) == 0 {
 			o.Faults = o.Faults.With(FaultRestart).With(FaultIsolate)
 		}
-		o.Fault, o.Rot, o.Crawl, o.Cache, o.Pages = choice.Million, choice.Million, 300_000, 1, 1<<12
-		o.Lease, o.Leases, o.Ops, o.Think = 200*time.Millisecond, 10, 100, "busy"
-		o.Bulk, o.FreezeEntries = 30, 10
+		o.Fault = choice.Million
+		o.Rot = choice.Million
+		o.Crawl = 300_000
+		o.Cache = 1
+		o.Pages = 1 << 12
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 10
+		o.Ops = 100
+		o.Think = "busy"
+		o.Bulk = 30
+		o.FreezeEntries = 10
 	}},
 	{"bare digests", func(o *Options, s *choice.Stream) { // that differ, while nodes fall behind a short log
 		o.calm(FaultIsolate)
@@ -65,11 +81,16 @@ var BareThemes = []theme{
 		}
 		o.shortLog()
 		o.Astray, o.Period, o.FreezeEntries = choice.Million, 1, choice.Pick(s, 5, 20)
-		o.Lease, o.Leases, o.Clients, o.Ops, o.Think = 200*time.Millisecond, 6, 4, 100, "busy"
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 6
+		o.Clients = 4
+		o.Ops = 100
+		o.Think = "busy"
 		o.Lose, o.Crawl, o.LeaveOut = choice.Pick(s, 0, 100_000), choice.Pick(s, 0, 300_000), s.Below(2) == 0
 		o.Sync = choice.Pick(s, "fast", "slow")
 		if s.Below(2) == 0 {
-			o.Faults, o.Rot = o.Faults.With(FaultUnreadable), choice.Million
+			o.Faults = o.Faults.With(FaultUnreadable)
+			o.Rot = choice.Million
 		}
 		o.Weak = choice.Pick(s, 0, 700_000)
 	}},
@@ -79,33 +100,64 @@ var BareThemes = []theme{
 			o.shortLog()
 			o.FreezeEntries = choice.Pick(s, 5, 20)
 		}
-		o.Lease, o.Leases, o.Clients, o.Ops, o.Think = 200*time.Millisecond, 4, 2, 60, "busy"
-		o.Power, o.Lost, o.Period, o.Fault = choice.Million, 700_000, 1, choice.Million
-		o.Lose, o.LeaveOut = choice.Pick(s, 0, 100_000, 300_000), true
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 4
+		o.Clients = 2
+		o.Ops = 60
+		o.Think = "busy"
+		o.Power = choice.Million
+		o.Lost = 700_000
+		o.Period = 1
+		o.Fault = choice.Million
+		o.Lose = choice.Pick(s, 0, 100_000, 300_000)
+		o.LeaveOut = true
 	}},
 	{"bare losses", func(o *Options, s *choice.Stream) { // of what came last, where one node alone may lead and the other's log is damaged
 		o.calm(FaultCrashAll, FaultFlip)
 		o.Nodes, o.Masters, o.Fault, o.Rot, o.Orders = 2, core.SeatSet(0).With(1), choice.Million, choice.Million, choice.Million
-		o.Lease, o.Leases, o.Ops, o.Keys, o.Cache = 200*time.Millisecond, 10, 5, 1, 1
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 10
+		o.Ops = 5
+		o.Keys = 1
+		o.Cache = 1
 		o.Sync, o.Lost, o.Eaten, o.Evict, o.Freed = "disk", choice.Million, choice.Pick(s, 500_000, choice.Million), choice.Million, true
-		o.FreezeEntries, o.Period, o.Hold = 5, 1, 5
+		o.FreezeEntries = 5
+		o.Period = 1
+		o.Hold = 5
 	}},
 	{"bare heads", func(o *Options, s *choice.Stream) { // of files, both copies of which are damaged in time
 		o.calm(FaultFlip)
-		o.Fault, o.Rot, o.Heads, o.Period = choice.Million, choice.Million, choice.Million, 1
+		o.Fault = choice.Million
+		o.Rot = choice.Million
+		o.Heads = choice.Million
+		o.Period = 1
 		o.Lease, o.Leases, o.Ops, o.Keys = 200*time.Millisecond, 40, choice.Pick(s, 0, 10), 1
 	}},
 	{"bare sites", func(o *Options, _ *choice.Stream) { // one of which has a single voter, which must hold every update
 		o.calm(FaultRestart)
 		o.Datacentres, o.Rule, o.Masters = 2, core.RuleLocality.String(), core.SeatSet(0).With(0)
-		o.Lease, o.Leases, o.Clients, o.Ops, o.Think = 200*time.Millisecond, 40, 4, 30, "busy"
-		o.Delay, o.Lose, o.Sync, o.Batch = "exponential", 300_000, "disk", 300
-		o.Fault, o.Power, o.Lost, o.JobCrash, o.Period = choice.Million, choice.Million, 500_000, 50_000, 1
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 40
+		o.Clients = 4
+		o.Ops = 30
+		o.Think = "busy"
+		o.Delay = "exponential"
+		o.Lose = 300_000
+		o.Sync = "disk"
+		o.Batch = 300
+		o.Fault = choice.Million
+		o.Power = choice.Million
+		o.Lost = 500_000
+		o.JobCrash = 50_000
+		o.Period = 1
 	}},
 	{"bare members", bareMembers},
 	{"bare revisions", func(o *Options, s *choice.Stream) { // with locks and watchers, in stores that come from checkpoints and snapshots
 		o.calm(FaultRestart, FaultIsolate, FaultOutrun, choice.Pick(s, FaultPower, FaultPowerAll), choice.Pick(s, FaultIsolateMaster, FaultPauseMaster, FaultDropMaster))
-		o.Lease, o.Leases, o.Ops, o.Revisions = choice.Pick(s, 200*time.Millisecond, time.Second), 6, 5, 2
+		o.Lease = choice.Pick(s, 200*time.Millisecond, time.Second)
+		o.Leases = 6
+		o.Ops = 5
+		o.Revisions = 2
 		o.Delay, o.Sync, o.Lose = choice.Pick(s, "local", "lan"), choice.Pick(s, "fast", "disk"), choice.Pick(s, 0, 0, 100_000)
 		if s.Below(3) > 0 {
 			o.shortLog()
@@ -117,15 +169,27 @@ var BareThemes = []theme{
 // bare leaves out even more than plain, and makes what is left small and quick.
 func (o *Options) bare(faults ...Fault) {
 	o.plain(faults...)
-	o.Delay, o.FIFO, o.Lose, o.Duplicate, o.Reset, o.Replay, o.Echo, o.Haunt = "local", true, 0, 0, 0, 0, 0, 0
-	o.Lease, o.Leases = 200*time.Millisecond, 10
-	o.Clients, o.Ops, o.Pipeline = 1, 20, 0
+	o.Delay = "local"
+	o.FIFO = true
+	o.Lose = 0
+	o.Duplicate = 0
+	o.Reset = 0
+	o.Replay = 0
+	o.Echo = 0
+	o.Haunt = 0
+	o.Lease = 200 * time.Millisecond
+	o.Leases = 10
+	o.Clients = 1
+	o.Ops = 20
+	o.Pipeline = 0
 }
 
 // calm leaves nothing but those faults, in most slots.
 func (o *Options) calm(faults ...Fault) {
 	*o = Calm()
-	o.Clients, o.Ranges, o.Fault = 1, false, 700_000
+	o.Clients = 1
+	o.Ranges = false
+	o.Fault = 700_000
 	for _, f := range faults {
 		o.Faults = o.Faults.With(f)
 	}

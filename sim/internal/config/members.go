@@ -47,7 +47,10 @@ func (o *Options) AddSpares(n int) {
 // bareMembers is the focused run in which disks or members come and go, beside one other kind of trouble.
 func bareMembers(o *Options, s *choice.Stream) {
 	o.calm(choice.Pick(s, FaultRestart, FaultPower, FaultPowerAll, FaultIsolate, FaultIsolateMaster, FaultPauseMaster, FaultMasterLink, FaultDropMaster))
-	o.Lease, o.Leases, o.Fault, o.Addresses = 200*time.Millisecond, 16, choice.Million, true
+	o.Lease = 200 * time.Millisecond
+	o.Leases = 16
+	o.Fault = choice.Million
+	o.Addresses = true
 	o.Faults |= choice.Pick(s, diskLosses, memberOrders, diskLosses|memberOrders, diskLosses|memberOrders, 1<<FaultRollback, 1<<FaultRollback|memberOrders)
 	o.bareCluster(s)
 	o.Orders, o.Astray = choice.Pick(s, 0, 0, 400_000), choice.Pick(s, 0, 0, 0, 200_000)
@@ -58,7 +61,8 @@ func bareMembers(o *Options, s *choice.Stream) {
 	o.Clients, o.Ops, o.Period, o.JobCrash, o.LeaveOut = 2, 40, 10, choice.Pick(s, 0, 0, 10_000), s.Below(3) == 0
 	o.Rates[FaultMidChange], o.Replay = choice.Pick(s, 0, 100_000, 300_000), choice.Pick(s, 0, 0, 50_000)
 	if s.Below(4) == 0 {
-		o.Faults, o.Rot = o.Faults.With(FaultFlip), choice.Million
+		o.Faults = o.Faults.With(FaultFlip)
+		o.Rot = choice.Million
 	}
 	o.swarmDelta(s)
 }

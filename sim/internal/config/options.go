@@ -388,7 +388,8 @@ func (o Options) Beside(base Options) string {
 func ParseOptions(base Options, text string) (Options, error) {
 next:
 	for _, part := range strings.Split(text, ",") {
-		if part = strings.TrimSpace(part); part == "" {
+		part = strings.TrimSpace(part)
+		if part == "" {
 			continue
 		}
 		name, value, _ := strings.Cut(part, "=")

@@ -75,7 +75,9 @@ func (o *Options) Roles(c *core.Config) {
 	if o.Rule == core.RuleLocality.String() {
 		c.Rule = core.RuleLocality
 	}
-	c.Masters, c.Preferred, c.Delta = o.Masters, o.Preferred, uint32(o.Delta)
+	c.Masters = o.Masters
+	c.Preferred = o.Preferred
+	c.Delta = uint32(o.Delta)
 }
 
 // period returns the lease period in a node's configuration file.
@@ -107,7 +109,10 @@ func (o Options) With(changes string) (Options, error) {
 	if err != nil || changed.Fit() == nil {
 		return changed, err
 	}
-	o.Witnesses, o.Learners, o.Preferred, o.Masters = 0, 0, 0, 0
+	o.Witnesses = 0
+	o.Learners = 0
+	o.Preferred = 0
+	o.Masters = 0
 	o.Datacentres, o.Rule, o.Uneven = 2, core.RuleMajority.String(), false
 	if changed, err = ParseOptions(o, changes); err == nil {
 		err = changed.Fit()
@@ -117,14 +122,19 @@ func (o Options) With(changes string) (Options, error) {
 
 // Files fills in how a node writes its log and its checkpoints.
 func (o *Options) Files(c *replica.Config) {
-	c.TLogMaxEntries, c.LogCacheBytes, c.TLogMaxSize = o.MaxEntries, int64(o.Cache), int64(o.Segment)
+	c.TLogMaxEntries = o.MaxEntries
+	c.LogCacheBytes = int64(o.Cache)
+	c.TLogMaxSize = int64(o.Segment)
 	c.Retention = tlog.Retention{Entries: uint64(o.Retain)}
-	c.Compress, c.Reserve, c.BatchBytes = o.Compress, int64(o.Reserve), o.Batch
+	c.Compress = o.Compress
+	c.Reserve = int64(o.Reserve)
+	c.BatchBytes = o.Batch
 	if o.Segment > 0 { // else a whole large one would be prepared
 		c.Preallocate = int64(o.Preallot)
 	}
 	c.CheckpointPeriod = o.Lease * time.Duration(o.Period) / 10
-	c.ChunkBytes, c.Core.FlightBytes = o.Chunk, o.Flight
+	c.ChunkBytes = o.Chunk
+	c.Core.FlightBytes = o.Flight
 	if o.Chunk > 0 && o.Bulk > 100 { // else the bound of the liveness phase is too short for all chunks
 		c.ChunkBytes = 10 * max(o.Chunk, 2000)
 	}

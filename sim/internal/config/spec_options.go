@@ -17,12 +17,26 @@ func SpecOptions(seed uint64) Options {
 	o.specCluster(s)
 	o.Lease, o.Leases = choice.Pick(s, 500*time.Millisecond, time.Second, 2*time.Second), 3+s.Below(4)
 	o.Clients, o.Ops = 1+s.Below(2), 5+s.Below(10)
-	o.Datacentres, o.Rule, o.Sites, o.Far, o.FarBack = 0, "majority", 0, sameLaw, sameLaw
-	o.Rot, o.Bulk, o.Uneven, o.Drift, o.ReadPause = 0, 0, false, false, 0
-	o.Pipeline, o.Room = 0, 0                    // what comes together is one instance, and there is less to tell
-	o.Campaign, o.Batch = campaignRecoverable, 0 // the spec's disk has all of a step or nothing
-	o.Flight = 0                                 // it proposes again in one step
-	o.Addresses, o.Delta, o.Users = false, 0, 0
+	o.Datacentres = 0
+	o.Rule = "majority"
+	o.Sites = 0
+	o.Far = sameLaw
+	o.FarBack = sameLaw
+	o.Rot = 0
+	o.Bulk = 0
+	o.Uneven = false
+	o.Drift = false
+	o.ReadPause = 0
+	// what comes together is one instance, and there is less to tell
+	o.Pipeline = 0
+	o.Room = 0
+	// the spec's disk has all of a step or nothing
+	o.Campaign = campaignRecoverable
+	o.Batch = 0
+	o.Flight = 0 // it proposes again in one step
+	o.Addresses = false
+	o.Delta = 0
+	o.Users = 0
 	specThemes[s.Below(len(specThemes))](&o, s)
 	return o
 }
@@ -30,7 +44,11 @@ func SpecOptions(seed uint64) Options {
 // specCluster draws who is there: mostly three voters, but every size has its own quorums,
 // and a learner takes up what it never voted for.
 func (o *Options) specCluster(s *choice.Stream) {
-	o.Nodes, o.Learners, o.Witnesses, o.Masters, o.Preferred = choice.Pick(s, 1, 3, 3, 3, 3, 4, 5, 5), 0, o.Witnesses&1, 0, 0
+	o.Nodes = choice.Pick(s, 1, 3, 3, 3, 3, 4, 5, 5)
+	o.Learners = 0
+	o.Witnesses = o.Witnesses & 1
+	o.Masters = 0
+	o.Preferred = 0
 	if o.Nodes == 4 {
 		o.Learners = core.SeatSet(0).With(core.Seat(s.Below(o.Nodes)))
 		o.Witnesses &^= o.Learners
@@ -45,7 +63,8 @@ var specThemes = []func(o *Options, s *choice.Stream){
 	func(o *Options, s *choice.Stream) { // masters come and go
 		o.Faults = (o.Faults &^ specFaults).With(choice.Pick(s, FaultCrash, FaultPower, FaultKillMaster, FaultPowerAll)).
 			With(choice.Pick(s, FaultIsolateMaster, FaultMasterLink, FaultAccepts, FaultPauseMaster))
-		o.Fault, o.Orders = max(o.Fault, 300_000), 100_000
+		o.Fault = max(o.Fault, 300_000)
+		o.Orders = 100_000
 	},
 	func(o *Options, s *choice.Stream) { // they hand over, and die in the middle of it
 		o.Faults = FaultSet(0).With(FaultDropMaster).With(choice.Pick(s, FaultCrash, FaultKillMaster, FaultMasterLink))
@@ -55,15 +74,27 @@ var specThemes = []func(o *Options, s *choice.Stream){
 	func(o *Options, s *choice.Stream) { // a node that was away needs a snapshot
 		o.Faults = FaultSet(0).With(FaultIsolate).With(choice.Pick(s, FaultMute, FaultRestart, FaultPower))
 		o.specCalm()
-		o.MaxEntries, o.FreezeEntries, o.Retain, o.Hold, o.Segment = 1, 2, 0, 1, 0
+		o.MaxEntries = 1
+		o.FreezeEntries = 2
+		o.Retain = 0
+		o.Hold = 1
+		o.Segment = 0
 		o.Clients, o.Ops, o.Think = 2, 25+s.Below(15), "spread"
 	},
 }
 
 // specCalm leaves a run to its faults: what they do takes the others to go on meanwhile.
 func (o *Options) specCalm() {
-	o.Delay, o.Sync, o.Lose, o.Stall, o.Crawl, o.LeaveOut = "lan", "fast", 0, 0, 0, false
-	o.Nodes, o.Leases, o.Fault, o.Orders = max(o.Nodes, 3), 8, choice.Million, 0
+	o.Delay = "lan"
+	o.Sync = "fast"
+	o.Lose = 0
+	o.Stall = 0
+	o.Crawl = 0
+	o.LeaveOut = false
+	o.Nodes = max(o.Nodes, 3)
+	o.Leases = 8
+	o.Fault = choice.Million
+	o.Orders = 0
 }
 
 // specFaults take durable bytes, or whole disks, or change the voters.

@@ -105,10 +105,12 @@ func (o *Options) swarmSites(s *choice.Stream) {
 	}
 	o.Far, o.FarBack = choice.Pick(s, sameLaw, "wan", "late", "log-normal"), choice.Pick(s, sameLaw, sameLaw, "wan", "pareto")
 	if o.Lease < 500*time.Millisecond && (o.Far == "wan" || o.FarBack == "wan") {
-		o.Far, o.FarBack = "lan", "pareto"
+		o.Far = "lan"
+		o.FarBack = "pareto"
 	}
 	if o.Sites == 0 {
-		o.Far, o.FarBack = sameLaw, sameLaw
+		o.Far = sameLaw
+		o.FarBack = sameLaw
 	}
 	if law := choice.Pick(s, "", "", "", "", "constant", "exponential", "log-normal", "pareto"); law != "" {
 		o.Delay = law
@@ -212,6 +214,9 @@ func (o *Options) swarmStore(s *choice.Stream) {
 	o.Chunk = choice.Pick(s, 0, 300, 4_000)
 	o.Hold = choice.Pick(s, 0, 1, 1, 5, 20)
 	if s.Below(4) == 0 { // the log is hardly longer than what no checkpoint has
-		o.MaxEntries, o.FreezeEntries, o.Retain, o.Hold = 4, 5, 0, 1
+		o.MaxEntries = 4
+		o.FreezeEntries = 5
+		o.Retain = 0
+		o.Hold = 1
 	}
 }

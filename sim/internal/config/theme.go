@@ -34,39 +34,58 @@ var Themes = []theme{
 	}},
 	{"full memory", func(o *Options, s *choice.Stream) { // checkpoints are slower than updates
 		o.plain(FaultIsolate, FaultRestart, FaultMute, FaultPower, FaultSlowDisk, FaultFullDisk)
-		o.Bulk, o.Chunk, o.Sync, o.Stall, o.FreezeBytes = 30, 4_000, "slow", 20_000, 2_000
+		o.Bulk = 30
+		o.Chunk = 4_000
+		o.Sync = "slow"
+		o.Stall = 20_000
+		o.FreezeBytes = 2_000
 		o.shortLog()
 	}},
 	{"leases", func(o *Options, s *choice.Stream) { // grants are forgotten, and clocks as wrong as they may be
 		o.plain(FaultForget, FaultIsolateMaster, FaultRestart, FaultKillMaster, FaultMasterLink, FaultPauseMaster)
-		o.Delay, o.Rate, o.Adverse = "local", 19_600, true
+		o.Delay = "local"
+		o.Rate = 19_600
+		o.Adverse = true
 	}},
 	{"late leases", func(o *Options, s *choice.Stream) { // answers come when their round is long over
 		o.plain(FaultMute, FaultClog, FaultSuspend)
-		o.Delay, o.Echo = "late", 500_000
+		o.Delay = "late"
+		o.Echo = 500_000
 	}},
 	{"hand-overs", func(o *Options, s *choice.Stream) { // all the time, and their messages again later
 		o.plain(FaultDropMaster, FaultMasterLink)
-		o.Delay, o.Echo = "local", 900_000
+		o.Delay = "local"
+		o.Echo = 900_000
 		if s.Below(2) == 0 {
 			o.Preferred = core.SeatSet(0).With(core.Seat(s.Below(o.Nodes)))
 		}
 		if s.Below(2) == 0 { // they come only later then
-			o.LoseKind, o.LoseThose = kindGroupNames[GroupHandOvers], 900_000
+			o.LoseKind = kindGroupNames[GroupHandOvers]
+			o.LoseThose = 900_000
 		}
 	}},
 	{"ballots", func(o *Options, s *choice.Stream) { // many masters, each of which leaves what only some hold
 		o.plain(FaultIsolateMaster, FaultAccepts, FaultVotes, FaultGrayMaster, FaultHeartbeats, FaultKillMaster, FaultPower, FaultMasterChain)
-		o.Nodes, o.Delay, o.Cache, o.Replay = choice.Pick(s, 3, 5), "late", 1, 20_000
+		o.Nodes = choice.Pick(s, 3, 5)
+		o.Delay = "late"
+		o.Cache = 1
+		o.Replay = 20_000
 	}},
 	{"damage", func(o *Options, s *choice.Stream) { // durable bytes change, and processes start on what is left
 		o.plain(FaultFlip, FaultZeroed, FaultRestart, FaultPower)
-		o.Rot, o.Campaign, o.Fault, o.Bulk = choice.Million, campaignRecoverable, 500_000, 30
-		o.MaxEntries, o.Retain = choice.Pick(s, 0, 64), 10_000
+		o.Rot = choice.Million
+		o.Campaign = campaignRecoverable
+		o.Fault = 500_000
+		o.Bulk = 30
+		o.MaxEntries = choice.Pick(s, 0, 64)
+		o.Retain = 10_000
 	}},
 	{"store", func(o *Options, s *choice.Stream) { // its file grows, shrinks, and is cut off in the middle
 		o.plain(FaultSyncError, FaultPower, FaultPowerAll, FaultRestart, FaultCrash)
-		o.Bulk, o.Vacuum, o.FreezeEntries, o.FreezeBytes = choice.Pick(s, 100, 1_000), 1, 20, 20_000
+		o.Bulk = choice.Pick(s, 100, 1_000)
+		o.Vacuum = 1
+		o.FreezeEntries = 20
+		o.FreezeBytes = 20_000
 		o.Evict, o.JobCrash, o.Lost = choice.Million, 5_000, choice.Pick(s, 300_000, choice.Million)
 	}},
 }
@@ -77,14 +96,23 @@ var LaterThemes = []theme{
 	{"pieces", func(o *Options, s *choice.Stream) { // processes die between any two steps, and start on what is left
 		o.plain(FaultIsolate, FaultRestart, FaultPower, FaultCrashAll, FaultPowerAll, FaultSyncError)
 		o.Batch, o.Slice, o.Bulk, o.Vacuum = choice.Pick(s, 1, 300), 1, choice.Pick(s, 0, 30, 300), 1
-		o.JobCrash, o.OpenCrash, o.Eaten, o.Evict = 5_000, 500_000, 0, choice.Million
-		o.MaxEntries, o.FreezeEntries, o.Retain, o.Hold, o.Segment = choice.Pick(s, 4, 16), 20, 0, 1, 0
+		o.JobCrash = 5_000
+		o.OpenCrash = 500_000
+		o.Eaten = 0
+		o.Evict = choice.Million
+		o.MaxEntries = choice.Pick(s, 4, 16)
+		o.FreezeEntries = 20
+		o.Retain = 0
+		o.Hold = 1
+		o.Segment = 0
 		o.Fault, o.Power, o.LeaveOut = 400_000, 300_000, s.Below(2) == 0
 	}},
 	{"old masters", func(o *Options, s *choice.Stream) { // they stop, and go on with what nobody else has heard of
 		o.plain(FaultPauseMaster, FaultMasterLink, FaultFlapMaster, FaultGrayMaster, FaultIsolateMaster, FaultSuspend)
 		o.Nodes, o.Delay, o.Sync = choice.Pick(s, 3, 3, 5), choice.Pick(s, "lan", "late"), choice.Pick(s, "disk", "slow")
-		o.Haunt, o.TurnPause, o.Crawl = 400_000, 3_000, 20_000
+		o.Haunt = 400_000
+		o.TurnPause = 3_000
+		o.Crawl = 20_000
 		o.LoseKind, o.LoseThose = kindGroupNames[GroupAccepts], choice.Pick(s, 300_000, 600_000)
 	}},
 	{"lost sites", func(o *Options, s *choice.Stream) { // with the rule of localities, and operators who know it
@@ -96,15 +124,23 @@ var LaterThemes = []theme{
 	}},
 	{"late snapshots", func(o *Options, s *choice.Stream) { // come to nodes whose memory is full, and whose disk is slow
 		o.plain(FaultIsolate, FaultMute, FaultHalves, FaultSlowDisk, FaultPause)
-		o.Bulk, o.Chunk, o.Sync, o.Stall, o.Crawl = 300, 4_000, "slow", 20_000, 100_000
+		o.Bulk = 300
+		o.Chunk = 4_000
+		o.Sync = "slow"
+		o.Stall = 20_000
+		o.Crawl = 100_000
 		o.shortLog()
 		o.FreezeEntries, o.Slice, o.Fault, o.LeaveOut = 20, 1, 500_000, s.Below(2) == 0
 	}},
 	{"overtaken replays", func(o *Options, s *choice.Stream) { // a snapshot comes while a node still reads its log to execute it
 		o.plain(FaultIsolate, FaultHalves, FaultRestart, FaultCrash)
-		o.Bulk, o.Chunk, o.Crawl = 300, 0, 300_000
+		o.Bulk = 300
+		o.Chunk = 0
+		o.Crawl = 300_000
 		if s.Below(4) > 0 { // it reads from disk then, again and again
-			o.Cache, o.Lease, o.Delay = 1_000, 2*time.Second, "pareto"
+			o.Cache = 1_000
+			o.Lease = 2 * time.Second
+			o.Delay = "pareto"
 		}
 		o.shortLog()
 		o.FreezeEntries, o.Slice, o.Fault, o.LeaveOut = 20, 0, 500_000, s.Below(2) == 0
@@ -112,20 +148,28 @@ var LaterThemes = []theme{
 	{"crowds", func(o *Options, s *choice.Stream) { // many requests at once, of all sizes, and little room for them
 		o.plain(FaultKillMaster, FaultIsolateMaster, FaultPauseMaster, FaultSlowDisk, FaultDropMaster, FaultRestart)
 		o.Pipeline, o.Room, o.Wide, o.Repeat = choice.Pick(s, 8, 16), choice.Pick(s, 5, 8, 20), true, choice.Million
-		o.Sync, o.Fault = "slow", 300_000
+		o.Sync = "slow"
+		o.Fault = 300_000
 		o.Flight = choice.Pick(s, 0, 1_000, 30_000)
 	}},
 	{"outrun", func(o *Options, s *choice.Stream) { // a busy cluster whose nodes need a snapshot again and again
 		o.plain(FaultOutrun, FaultSlowNode, FaultSlowDisk, FaultPower, FaultKillSource)
 		o.Bulk, o.Chunk, o.Sync, o.Stall = 300, choice.Pick(s, 0, 300, 4_000), "disk", 20_000
 		o.shortLog()
-		o.FreezeBytes, o.Slice = 2_000, 1
-		o.Leases, o.Ops, o.Think, o.Pipeline = max(o.Leases, 20), max(o.Ops, 200), "spread", 8
+		o.FreezeBytes = 2_000
+		o.Slice = 1
+		o.Leases = max(o.Leases, 20)
+		o.Ops = max(o.Ops, 200)
+		o.Think = "spread"
+		o.Pipeline = 8
 	}},
 	{"short memory", func(o *Options, s *choice.Stream) { // damage to nodes whose log holds little beside what a checkpoint has
 		o.plain(FaultFlip, FaultFileLost, FaultCutShort, FaultRestart, FaultPower)
-		o.Rot, o.Campaign, o.Fault = choice.Million, campaignRecoverable, 500_000
-		o.Bulk, o.Think = choice.Pick(s, 0, 30), "spread"
+		o.Rot = choice.Million
+		o.Campaign = campaignRecoverable
+		o.Fault = 500_000
+		o.Bulk = choice.Pick(s, 0, 30)
+		o.Think = "spread"
 		o.shortLog()
 		o.Period = 2
 	}},
@@ -133,7 +177,8 @@ var LaterThemes = []theme{
 		o.plain(FaultDropMaster, FaultIsolateMaster, FaultClog, FaultSlowDisk)
 		o.Clients, o.Pipeline, o.Room, o.Wide = 32, 16, choice.Pick(s, 0, 0, 100), s.Below(2) == 0
 		o.Flight, o.Segment, o.Delay, o.Fault = 100, 1<<10, "distant", choice.Pick(s, 0, choice.Million) // one update makes a value
-		o.Leases, o.Ops = 10, 30
+		o.Leases = 10
+		o.Ops = 30
 	}},
 }
 
@@ -146,7 +191,8 @@ var LoneThemes = []theme{
 			o.Faults = o.Faults.With(FaultPower).With(FaultCrash)
 		}
 		o.shortLog()
-		o.Nodes, o.Reserve = 1, 32<<10
+		o.Nodes = 1
+		o.Reserve = 32 << 10
 	}},
 	{"one store", func(o *Options, s *choice.Stream) { // it grows, is emptied and made smaller, and then at rest, many times a minute
 		o.plain(FaultRestart)
@@ -192,13 +238,30 @@ func ThemeOf(seed uint64) string {
 // place, under the faults of the theme and no others, in every slot.
 func (o *Options) plain(faults ...Fault) {
 	o.Nodes, o.Datacentres, o.Rule = 3, 0, core.RuleMajority.String()
-	o.Witnesses, o.Learners, o.Preferred, o.Masters = 0, 0, 0, 0
-	o.Sites, o.Far, o.FarBack = 0, sameLaw, sameLaw
-	o.Burst, o.LoseKind, o.Bandwidth, o.Corrupt = 0, noKind, 0, 0
-	o.Ranges, o.Weak, o.Wide, o.Bulk = false, 0, false, 0
-	o.Clients, o.Think = 4, "busy"
-	o.Sync, o.Stall, o.Rot, o.Rate, o.LeaveOut = "fast", 0, 0, 0, false
-	o.Fault, o.Faults = choice.Million, 0
+	o.Witnesses = 0
+	o.Learners = 0
+	o.Preferred = 0
+	o.Masters = 0
+	o.Sites = 0
+	o.Far = sameLaw
+	o.FarBack = sameLaw
+	o.Burst = 0
+	o.LoseKind = noKind
+	o.Bandwidth = 0
+	o.Corrupt = 0
+	o.Ranges = false
+	o.Weak = 0
+	o.Wide = false
+	o.Bulk = 0
+	o.Clients = 4
+	o.Think = "busy"
+	o.Sync = "fast"
+	o.Stall = 0
+	o.Rot = 0
+	o.Rate = 0
+	o.LeaveOut = false
+	o.Fault = choice.Million
+	o.Faults = 0
 	for _, f := range faults {
 		o.Faults = o.Faults.With(f)
 	}
@@ -206,5 +269,9 @@ func (o *Options) plain(faults ...Fault) {
 
 // shortLog keeps hardly more log than what no checkpoint has.
 func (o *Options) shortLog() {
-	o.MaxEntries, o.FreezeEntries, o.Retain, o.Hold, o.Segment = 4, 5, 0, 1, 0
+	o.MaxEntries = 4
+	o.FreezeEntries = 5
+	o.Retain = 0
+	o.Hold = 1
+	o.Segment = 0
 }

@@ -38,7 +38,8 @@ func unmount(w *cluster.World, n *cluster.Node, span int64) {
 	}
 	w.Counts[config.FaultUnmounted]++
 	takeDown(w, n, "to start without its disk")
-	own, holds := n.Durable(), n.Ledger.Clone()
+	own := n.Durable()
+	holds := n.Ledger.Clone()
 	n.ReplaceDisk()
 	exchanged := n.Exchanged
 	w.Later(span*3/2, func() {

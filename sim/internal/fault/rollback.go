@@ -18,7 +18,10 @@ func rollBack(w *cluster.World, n *cluster.Node, span int64) {
 	if !mayRollBack(w, n) {
 		return
 	}
-	image, was, astray, exchanged := n.Durable(), n.Ledger.Clone(), n.Astray, n.Exchanged
+	image := n.Durable()
+	was := n.Ledger.Clone()
+	astray := n.Astray
+	exchanged := n.Exchanged
 	w.Push(cluster.Event{At: w.Now + span, Kind: cluster.EvScript, Run: func() {
 		if w.Healed || !n.Up || !mayRollBack(w, n) {
 			return
@@ -50,7 +53,9 @@ func becomes(n *cluster.Node, image *simdisk.Mem, was *oracle.Ledger) {
 	w.Counts[config.FaultRollback]++
 	w.Line(trace.Disk, n.Id(), "has the disk that it had when it held instance %d, of %d", was.Last, n.Ledger.Last)
 	n.Forgot = core.Acknowledged{B: n.Ledger.Hard.Promised, Through: n.Ledger.Last}
-	was.Hurt, was.Older, was.Reminded = true, true, nil
+	was.Hurt = true
+	was.Older = true
+	was.Reminded = nil
 	n.Exchange(image, was)
 	n.Excuse(cluster.GapReadmission)
 }

@@ -124,7 +124,8 @@ func LoseAndWaive(w *cluster.World, n *cluster.Node, span int64) {
 		return
 	}
 	next := w.Behind(n, 1).Seat
-	lost, site := w.Opts.Datacentre(next), w.Opts.SeatsIn(int(next)%w.Opts.Datacentres)
+	lost := w.Opts.Datacentre(next)
+	site := w.Opts.SeatsIn(int(next) % w.Opts.Datacentres)
 	w.Counts[config.FaultWaive]++
 	w.CutFor(simnet.Around("waive", site, w.Seats()), span)
 	lease := int64(w.Opts.Lease)

@@ -74,7 +74,8 @@ func (c *Crowd) Act() {
 	for _, one := range c.clients {
 		if c.w.Now >= one.due {
 			one.rest(1 + one.Below(8))
-			one.Revision, one.waiting = c.truth.Newest().Revision(), nil
+			one.Revision = c.truth.Newest().Revision()
+			one.waiting = nil
 			one.act()
 		}
 	}
@@ -95,7 +96,8 @@ func (c *client) submit(u command.Update, done func(*cluster.Request)) {
 		if r != c.waiting {
 			return
 		}
-		if c.rest(1 + c.Below(4)); r.Outcome == cluster.Success {
+		c.rest(1 + c.Below(4))
+		if r.Outcome == cluster.Success {
 			done(r)
 		}
 	}

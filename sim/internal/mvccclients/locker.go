@@ -37,7 +37,10 @@ func (l *locker) step() {
 	case l.token == 0:
 		l.acquire()
 	case l.Below(6) == 0:
-		l.update(mvcc.Revoke{ID: l.lease}, func(mvcc.Result) { l.granted, l.token = false, 0 })
+		l.update(mvcc.Revoke{ID: l.lease}, func(mvcc.Result) {
+			l.granted = false
+			l.token = 0
+		})
 	case l.Below(6) == 0:
 		l.rest(64)
 	default:
@@ -53,7 +56,8 @@ func (l *locker) acquire() {
 	oldest := mvcc.Range{Span: lockKeys, SortBy: mvcc.FieldCreateRevision, Limit: 1}
 	put := mvcc.Put{Key: l.key(), Lease: l.lease}
 	l.update(mvcc.Txn{If: l.createdAt(0), Then: []mvcc.Request{put, oldest}, Else: []mvcc.Request{oldest}}, func(r mvcc.Result) {
-		if l.granted = r.Refusal == 0; !l.granted {
+		l.granted = r.Refusal == 0
+		if !l.granted {
 			return
 		}
 		for _, holder := range r.Results[len(r.Results)-1].Entries {
@@ -71,7 +75,8 @@ func (l *locker) writeFenced() {
 	l.update(mvcc.Txn{If: l.createdAt(l.token), Then: []mvcc.Request{put}}, func(r mvcc.Result) {
 		if !r.Succeeded {
 			l.Counts.FencedOut++
-			l.granted, l.token = false, 0
+			l.granted = false
+			l.token = 0
 			return
 		}
 		l.Counts.FencedWrites++

@@ -55,7 +55,8 @@ func (w *watcher) leave() {
 func (w *watcher) take(r mvcc.Reader, at core.Instance) {
 	c := w.conn
 	if err := c.index.Advance(r); err == nil && !c.awake {
-		if w.report(c.node, w.truth.Sleeps(at, *w.told)); w.Below(8) != 0 {
+		w.report(c.node, w.truth.Sleeps(at, *w.told))
+		if w.Below(8) != 0 {
 			return
 		}
 	}
@@ -65,7 +66,8 @@ func (w *watcher) take(r mvcc.Reader, at core.Instance) {
 		return
 	}
 	w.report(c.node, w.truth.Hears(w.told, batch))
-	c.awake, w.Counts.Events = batch.More, w.Counts.Events+len(batch.Events)
+	c.awake = batch.More
+	w.Counts.Events += len(batch.Events)
 	if batch.Compacted != 0 {
 		w.Counts.Compacted++
 		w.told = nil

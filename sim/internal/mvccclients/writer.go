@@ -10,7 +10,8 @@ const maxAnswerBytes = 1 << 20
 
 // write asks any node a question, and sends an update.
 func (c *client) write() {
-	p, query := c.anyProcess(), c.Query()
+	p := c.anyProcess()
+	query := c.Query()
 	c.read(p, func(r mvcc.Reader, at core.Instance) {
 		c.Counts.Queries++
 		c.report(p.node, c.truth.Answered(at, query, mvcc.Query(r, query, maxAnswerBytes)))

@@ -14,7 +14,9 @@ func (g *Ghost) choose(i core.Instance, v Vote) *Violation {
 			v.Digest, v.Ballot, v.Seats)
 	}
 	if !s.Chosen {
-		s.Chosen, s.Digest, s.Ballot = true, v.Digest, v.Ballot
+		s.Chosen = true
+		s.Digest = v.Digest
+		s.Ballot = v.Ballot
 		return g.advance()
 	}
 	return nil

@@ -28,7 +28,8 @@ type chainAt struct {
 func (a *Applies) IsPoint(seat core.Seat, i core.Instance, dirty bool) *Violation {
 	c := &a.chains[i]
 	if !c.told {
-		c.told, c.dirty = true, dirty
+		c.told = true
+		c.dirty = dirty
 		return nil
 	}
 	if c.dirty != dirty {

@@ -91,7 +91,8 @@ func (x *Externalize) promised(l *Ledger, b core.Ballot, env *core.Envelope) *Vi
 func (x *Externalize) begins(l *Ledger, b core.Ballot, first, from core.Instance, env *core.Envelope) *Violation {
 	before, known := x.First[b]
 	if !known {
-		x.First[b], before = first, first
+		x.First[b] = first
+		before = first
 	}
 	if first != before || from < first {
 		return Violated("durable-before-send", "n%d sent %s, and that ballot began at instance %d", l.seat, Describe(env.Msg), before)

@@ -23,7 +23,8 @@ func (g *Ghost) changes(j core.Instance, m *core.Membership) *Violation {
 		return nil
 	}
 	next := now.After(m.Change)
-	next.At, next.From = j, j+g.Delta
+	next.At = j
+	next.From = j + g.Delta
 	g.Configurations = append(g.Configurations, next)
 	if g.Changed != nil {
 		g.Changed(next)
@@ -46,7 +47,8 @@ func boundary(c *Configuration, said core.Instance) *Violation {
 // isNew wants a member id that nobody had: ballots and promises of the old one may be forgotten.
 func (g *Ghost) isNew(j core.Instance, in core.Member) *Violation {
 	last := g.lastID
-	if g.lastID = max(last, in.ID); in.Name != "" && in.ID <= last {
+	g.lastID = max(last, in.ID)
+	if in.Name != "" && in.ID <= last {
 		return Violated("one-configuration", "instance %d gives %s member id %d, and the ids through %d have been given before", j, in.Name, in.ID, last)
 	}
 	return nil

@@ -73,7 +73,8 @@ func (o *Orders) Judge(chosen model.Chosen) *Violation {
 				return Violated("connection-order", "instance %d executes request %d of a connection after its request %d: %s", i, t.nth, last[t.connection], Show(u))
 			}
 			o.Together = o.Together || t.connection == before.connection
-			last[t.connection], before = t.nth, t
+			last[t.connection] = t.nth
+			before = t
 		}
 	}
 	return nil

@@ -80,7 +80,8 @@ func (p *Proposals) allows(q core.SeatSet, b core.Ballot, i core.Instance, diges
 			continue
 		}
 		if h, ok := l.voted(i, b); ok && (!found || top.Ballot.Less(h.Ballot)) {
-			top, found = h, true
+			top = h
+			found = true
 		}
 	}
 	return !found || top.Digest == digest

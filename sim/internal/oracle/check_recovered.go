@@ -108,7 +108,8 @@ func KeyCount(v *kvstore.View) int {
 
 // At returns a store that has applied the instances through i.
 func (r *Reference) At(i core.Instance) *kvstore.Store {
-	if r.Chain(i); r.front.Applied() == i {
+	r.Chain(i)
+	if r.front.Applied() == i {
 		return r.front
 	}
 	if r.back == nil || r.back.Applied() > i {
@@ -127,7 +128,9 @@ func (r *Reference) Matches(what string, got *kvstore.View) *Violation {
 	if i > r.Ghost.Prefix {
 		return Violated("commit-is-chosen", "%s holds the state after instance %d, and only instances through %d are chosen", what, i, r.Ghost.Prefix)
 	}
-	chain, want, keys := r.Chain(i), r.content(i), KeyCount(got)
+	chain := r.Chain(i)
+	want := r.content(i)
+	keys := KeyCount(got)
 	switch {
 	case got.Chain() != chain:
 		return Violated("same-state", "%s: after instance %d the hash over all that was applied is %x, and the chosen values make %x", what, i, got.Chain(), chain)

@@ -74,7 +74,8 @@ func (r *Revised) apply(u command.Update) []revisedStep {
 
 // at returns an instance. One that isn't chosen is empty: other checks tell of a node that has got there.
 func (r *Revised) at(i core.Instance) *revisedInstance {
-	if r.Newest(); i > r.ghost.Prefix {
+	r.Newest()
+	if i > r.ghost.Prefix {
 		return &revisedInstance{after: r.model.Frozen()}
 	}
 	return &r.instances[i]
@@ -82,7 +83,8 @@ func (r *Revised) at(i core.Instance) *revisedInstance {
 
 // Executed judges the result that a client has heard for its update of instance i.
 func (r *Revised) Executed(i core.Instance, request mvcc.Request, got mvcc.Result) *Violation {
-	instance, encoded := r.at(i), string(mvcc.Encode(request))
+	instance := r.at(i)
+	encoded := string(mvcc.Encode(request))
 	var others []mvcc.Result
 	for k, step := range instance.steps {
 		if step.encoded == encoded && revisions.Agree(got, step.result) {
@@ -140,7 +142,8 @@ func (f *Fence) Wrote(holder, token, revision int64) *Violation {
 	for _, other := range f.writes {
 		first, second := other, w
 		if w.revision < other.revision {
-			first, second = w, other
+			first = w
+			second = other
 		}
 		if first.holder != second.holder && first.token >= second.token {
 			return Violated("fence-holds", "the holder of token %d wrote at revision %d, after the holder of token %d had written at revision %d",

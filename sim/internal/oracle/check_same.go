@@ -29,7 +29,8 @@ func Repeats(sent []core.Envelope, inputs int) *Violation {
 		if id, ok := sent[i].Msg.(*core.Identity); ok {
 			m.life = id.ProcessID
 		}
-		if times[m]++; times[m] > sameAtMost+inputs {
+		times[m]++
+		if times[m] > sameAtMost+inputs {
 			return Violated("bounded-backlog", "n%d sent n%d the same message %d times in one turn, of at most %d: %s", sent[i].From, m.to, times[m], sameAtMost+inputs, m.text)
 		}
 	}

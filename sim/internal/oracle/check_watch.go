@@ -49,7 +49,8 @@ func (e *Effects) of(i core.Instance) []difference {
 
 // difference returns what has changed in the model since the last call.
 func (e *Effects) difference() difference {
-	d, now := difference{}, make(map[string]string, len(e.content))
+	d := difference{}
+	now := make(map[string]string, len(e.content))
 	for _, entry := range e.model.Entries() {
 		old, had := e.content[entry.Key]
 		if !had || old != string(entry.Value) {
@@ -84,7 +85,8 @@ func NewTold(e *Effects, prefix string) *Told {
 
 // Batch judges the next batch. After a violation the Told is of no more use.
 func (t *Told) Batch(b watch.Batch) *Violation {
-	i, isInstance := core.Instance(b.Place.Instance), !b.Content && len(b.Changes) > 0
+	i := core.Instance(b.Place.Instance)
+	isInstance := !b.Content && len(b.Changes) > 0
 	switch {
 	case i > t.effects.ghost.Prefix:
 		return Violated("told-once", "is told of instance %d, and only instances through %d are chosen", i, t.effects.ghost.Prefix)
@@ -117,7 +119,8 @@ func (t *Told) follow(d difference) (concerns bool) {
 		if !strings.HasPrefix(key, t.prefix) {
 			continue
 		}
-		if t.truth[key] = string(value.Bytes); !value.Some {
+		t.truth[key] = string(value.Bytes)
+		if !value.Some {
 			delete(t.truth, key)
 		}
 		concerns = concerns || t.covers(key)

@@ -24,12 +24,14 @@ const mostDoubled = 6
 func (w *Wishes) Traced(seat core.Seat, life uint32, now core.Time, e *core.Event) {
 	s := &w[seat]
 	if s.life != life {
-		s.life, s.vain = life, 0
+		s.life = life
+		s.vain = 0
 	}
 	switch e.Action {
 	case core.ActStart:
 		s.vain++
-		s.last, s.ballot = now, e.Ballot
+		s.last = now
+		s.ballot = e.Ballot
 	case core.ActCommit:
 		s.vain = 0
 	default: // says nothing about it

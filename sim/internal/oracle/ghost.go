@@ -98,7 +98,8 @@ func (g *Ghost) Record(seat core.Seat, i core.Instance, b core.Ballot, digest ui
 // advance moves the prefix, and takes in what its new values say about the cluster.
 func (g *Ghost) advance() (found *Violation) {
 	for int(g.Prefix)+1 < len(g.Slots) && g.Slots[g.Prefix+1].Chosen {
-		if g.Prefix++; len(g.Slots[g.Prefix].Values) > 0 { // cases made by hand may have digests only
+		g.Prefix++
+		if len(g.Slots[g.Prefix].Values) > 0 { // cases made by hand may have digests only
 			found = Earlier(found, g.fold(g.Prefix, g.Value(g.Prefix)))
 		}
 	}

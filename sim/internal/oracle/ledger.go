@@ -132,7 +132,8 @@ func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *Ghost) 
 			return Violated("exact-recovery", "n%d logged a genesis that does not decode: %v", l.seat, err)
 		}
 		l.Founded = l.Founded || l.Genesis == nil
-		l.Genesis, l.ghost = genesis, g
+		l.Genesis = genesis
+		l.ghost = g
 		return g.found(l.seat, genesis)
 	case core.RecordAdopted:
 		if len(r.Bytes) != 8 {
@@ -240,7 +241,8 @@ func (l *Ledger) voted(i core.Instance, b core.Ballot) (top Held, ok bool) {
 	}
 	for _, h := range l.Accepted[i] {
 		if h.Ballot.Less(b) && !h.caughtUp && (!ok || top.Ballot.Less(h.Ballot)) {
-			top, ok = h, true
+			top = h
+			ok = true
 		}
 	}
 	return top, ok

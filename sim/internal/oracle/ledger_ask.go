@@ -117,7 +117,8 @@ func (l *Ledger) Within(r *core.Restored) *Violation {
 func (l *Ledger) highest(i core.Instance) (top Held, ok bool) {
 	for _, h := range l.Accepted[i] {
 		if !ok || top.Ballot.Less(h.Ballot) {
-			top, ok = h, true
+			top = h
+			ok = true
 		}
 	}
 	return top, ok

@@ -64,12 +64,14 @@ func readSegmentHeader(p []byte) (*Batch, error) {
 func headerSetting(p []byte) (setting []byte, ok bool) {
 	const entry, rest = 29, 8 + 25
 	skip := func(n int) {
-		if ok = ok && n <= len(p); ok {
+		ok = ok && n <= len(p)
+		if ok {
 			p = p[n:]
 		}
 	}
 	size := func() int {
-		if ok = ok && len(p) >= 2; !ok {
+		ok = ok && len(p) >= 2
+		if !ok {
 			return 0
 		}
 		return int(Le.Uint16(p))
@@ -78,12 +80,14 @@ func headerSetting(p []byte) (setting []byte, ok bool) {
 	for range 2 { // the names of cluster and node
 		skip(2 + size())
 	}
-	if ok = ok && len(p) > 0; ok {
+	ok = ok && len(p) > 0
+	if ok {
 		skip(1 + entry*int(p[0]) + rest)
 	}
 	n := size()
 	skip(2)
-	if ok = ok && n <= len(p); !ok {
+	ok = ok && n <= len(p)
+	if !ok {
 		return nil, false
 	}
 	return slices.Clone(p[:n]), true
@@ -95,7 +99,8 @@ func readBatch(p []byte) (*Batch, error) {
 		return nil, fmt.Errorf("a batch of %d bytes", len(p))
 	}
 	b := &Batch{Hard: readHard(p[40:]), Number: Le.Uint64(p[28:])}
-	n, body := int(p[76]), int64(Le.Uint32(p[8:]))
+	n := int(p[76])
+	body := int64(Le.Uint32(p[8:]))
 	if fixed+n*entry > len(p) {
 		return nil, fmt.Errorf("a table of %d records in %d bytes", n, len(p))
 	}

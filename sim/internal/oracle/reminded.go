@@ -16,7 +16,8 @@ func (x *Externalize) Reminded(seat core.Seat, id core.MemberID, acked, held cor
 	}
 	switch {
 	case l.Older:
-		l.Reminded, l.void = &held, id
+		l.Reminded = &held
+		l.void = id
 	case !l.Hurt:
 		return Violated("durable-before-send", "n%d's disk holds the promise of ballot %v and instances through %d, and it has acknowledged ballot %v and instance %d", seat, held.B, held.Through, acked.B, acked.Through)
 	}
@@ -26,14 +27,16 @@ func (x *Externalize) Reminded(seat core.Seat, id core.MemberID, acked, held cor
 // beyond reports whether a message is a vote that its sender can't have given before it
 // held more than that: older ones may have waited for a sync.
 func beyond(held *core.Acknowledged, msg core.Message) bool {
-	b, through := core.Ballot{}, core.Instance(0)
+	b := core.Ballot{}
+	through := core.Instance(0)
 	switch m := msg.(type) {
 	case *core.Prepare:
 		b = m.B
 	case *core.Promise:
 		b = m.B
 	case *core.Accepted:
-		b, through = m.B, m.Through
+		b = m.B
+		through = m.Through
 	case *core.HeartbeatReply:
 		if m.Granted {
 			b = m.B

@@ -20,10 +20,12 @@ func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
 		waive(&s, w)
 	}
 	if v.Kind() == core.KindVersion && v.Needs() > s.Version {
-		s.Version, s.Since = v.Needs(), i
+		s.Version = v.Needs()
+		s.Since = i
 	}
 	if base, m, err := v.Members(); err == nil && base == s.Members.Instance { // else it was made from one that is gone
-		found, s.Members = g.changes(i, &m), m
+		found = g.changes(i, &m)
+		s.Members = m
 	}
 	g.settings = append(g.settings, s)
 	return found
@@ -64,14 +66,16 @@ func (g *Ghost) InForce(i core.Instance) core.Setting {
 // behind returns what a setting is once configuration c is in force. A datacentre's waiver ends with its last
 // voter, a provisional one also with a new voter there.
 func behind(s core.Setting, c *Configuration) core.Setting {
-	m, in := &s.Members, s.Members.Change.Added
+	m := &s.Members
+	in := s.Members.Change.Added
 	if m.Epoch >= c.From {
 		return s
 	}
 	m.Epoch, m.Voters, m.Change = c.From, (&Configuration{Voters: m.Voters}).After(m.Change).Voters, core.Change{}
 	m.Learners = slices.DeleteFunc(slices.Clone(m.Learners), func(l core.Member) bool { return l.Name == in.Name })
 	if m.Joining == in.Name {
-		m.Joining, m.Replaces = "", ""
+		m.Joining = ""
+		m.Replaces = ""
 	}
 	for _, dc := range s.Waived {
 		stays := slices.ContainsFunc(c.Voters, func(v core.Member) bool { return v.Datacentre == dc })
@@ -129,7 +133,8 @@ func (g *Ghost) Knows(who string, encoded []byte, i core.Instance) *Violation {
 // GoesBy judges likewise the setting that a process with this commit index acts on.
 func (g *Ghost) GoesBy(who string, s core.Setting, commit core.Instance) *Violation {
 	i := max(commit, s.Instance)
-	want, check := behind(*g.setting(i), g.Configuration(i+1)), "locality"
+	want := behind(*g.setting(i), g.Configuration(i+1))
+	check := "locality"
 	if bytes.Equal(core.EncodeSetting(nil, s), core.EncodeSetting(nil, want)) {
 		return nil
 	}

@@ -34,7 +34,8 @@ func (s *Submissions) Judge(chosen model.Chosen) *Violation {
 		}
 		for _, u := range updates {
 			d := DigestOf(u)
-			if done[d]++; done[d] > s.may[d] && !isMastersOwn(u) {
+			done[d]++
+			if done[d] > s.may[d] && !isMastersOwn(u) {
 				return Violated("answer-in-time", "instance %d executes an update for the %d. time, which may be executed %d times: %s", i, done[d], s.may[d], Show(u))
 			}
 		}

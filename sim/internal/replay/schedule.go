@@ -154,7 +154,8 @@ func ParseRecording(file, text string) (Recording, error) {
 	seen := map[choice.Identity]int{}
 	for k, line := range strings.Split(text, "\n") {
 		wrong := func(err error) (Recording, error) { return Recording{}, fmt.Errorf("%s:%d: %w", file, k+1, err) }
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		if h := headerOf(line); h != nil && g == nil {

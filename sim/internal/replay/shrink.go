@@ -47,7 +47,8 @@ type play func(r *Recording, d choice.Decider, limit uint64, judged bool) cluste
 
 func playBounded(r *Recording, d choice.Decider, limit uint64, judged bool) cluster.Result {
 	w := sim.New(r.Seed, r.Options, d)
-	w.Limit, w.Unjudged = limit, !judged
+	w.Limit = limit
+	w.Unjudged = !judged
 	return w.Run()
 }
 
@@ -74,7 +75,8 @@ func shrink(rec Recording, b Budget, run play) (Shrunk, error) {
 		if !d.fresh {
 			s.restart()
 		}
-		s.forward, s.since = d.forward, s.now.Runs
+		s.forward = d.forward
+		s.since = s.now.Runs
 		s.descend(d.passes)
 	}
 	s.best.Runs = s.now.Runs
@@ -183,7 +185,10 @@ func (s *shrinker) tryBy(d choice.Decider, o config.Options, decisions []choice.
 
 func (s *shrinker) adopt(r *cluster.Result) {
 	b, found := &s.now, Recorded(r)
-	b.Options, b.Decisions, b.Check, b.Said = found.Options, found.Decisions, found.Check, found.Said
+	b.Options = found.Options
+	b.Decisions = found.Decisions
+	b.Check = found.Check
+	b.Said = found.Said
 	b.After = Size{Decisions: len(b.Decisions), Events: r.Stats.Events}
 }
 

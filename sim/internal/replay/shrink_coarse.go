@@ -34,7 +34,8 @@ func (s *shrinker) plain(which func(*choice.Decision) bool) {
 				changed = true
 				continue
 			case choice.DecideBurstLose, choice.DecideLoseKind:
-				d.Kind, changed = choice.DecideLose, true
+				d.Kind = choice.DecideLose
+				changed = true
 			default:
 			}
 		}
@@ -129,7 +130,8 @@ func (s *shrinker) cutDecisions(f config.Fault, at uint8, from, to int64) []choi
 	}
 	list := []choice.Decision{{Identity: id, Choice: 1}}
 	add := func(kind choice.DecisionKind, how int) {
-		if id.Kind = kind; how > 0 {
+		id.Kind = kind
+		if how > 0 {
 			list = append(list, choice.Decision{Identity: id, Choice: uint32(how)})
 		}
 	}
@@ -156,14 +158,23 @@ func (s *shrinker) freshen() bool {
 	if s.best.After.Decisions < longRun {
 		return false
 	}
-	enough, runs := s.best.Options, s.now.Runs
+	enough := s.best.Options
+	runs := s.now.Runs
 	for _, clients := range []int{0, enough.Clients} {
 		o := s.begin.Options // with the odds of its faults, which a schedule doesn't need
-		o.Nodes, o.Leases, o.Clients, o.Ops, o.Keys, o.Faults = enough.Nodes, enough.Leases, clients, enough.Ops, enough.Keys, enough.Faults
-		o.FIFO, o.Bulk, o.Orders = enough.FIFO, enough.Bulk, enough.Orders
+		o.Nodes = enough.Nodes
+		o.Leases = enough.Leases
+		o.Clients = clients
+		o.Ops = enough.Ops
+		o.Keys = enough.Keys
+		o.Faults = enough.Faults
+		o.FIFO = enough.FIFO
+		o.Bulk = enough.Bulk
+		o.Orders = enough.Orders
 		for k := range uint64(freshDraws) {
 			s.now = s.best
-			s.now.Runs, s.since = runs, runs
+			s.now.Runs = runs
+			s.since = runs
 			if s.spent() {
 				return false
 			}

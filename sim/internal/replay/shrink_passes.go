@@ -100,7 +100,8 @@ func (s *shrinker) drop(order func() []choice.Decision) {
 		for done := 0; done < len(list) && !s.tired(); {
 			start, end := max(0, len(list)-done-size), len(list)-done
 			if s.forward {
-				start, end = done, min(len(list), done+size)
+				start = done
+				end = min(len(list), done+size)
 			}
 			if s.try(s.now.Options, slices.Concat(list[:start], list[end:])) {
 				list = order()
@@ -139,7 +140,8 @@ func (s *shrinker) lower() {
 		if i >= len(s.now.Decisions) {
 			continue
 		}
-		id, high := s.now.Decisions[i].Identity, s.now.Decisions[i].Choice
+		id := s.now.Decisions[i].Identity
+		high := s.now.Decisions[i].Choice
 		for low := uint32(1); low < high; {
 			mid := (low + high) / 2
 			if s.rewrite(func(d *choice.Decision) bool { return d.Identity == id }, func(uint32) uint32 { return mid }) {
@@ -153,7 +155,8 @@ func (s *shrinker) lower() {
 
 // rewrite tries other choices for some decisions.
 func (s *shrinker) rewrite(which func(*choice.Decision) bool, to func(uint32) uint32) bool {
-	list, changed := slices.Clone(s.now.Decisions), false
+	list := slices.Clone(s.now.Decisions)
+	changed := false
 	for i := range list {
 		if which(&list[i]) {
 			list[i].Choice = to(list[i].Choice)

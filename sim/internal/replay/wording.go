@@ -57,7 +57,8 @@ func (g *wording) say(d choice.Decision) string {
 func (g *wording) fill(k int, d choice.Decision) string {
 	out := make([]string, len(phraseWords[k]))
 	for i, word := range phraseWords[k] {
-		if out[i] = word; word == "{C}" {
+		out[i] = word
+		if word == "{C}" {
 			out[i] = choiceWord(g.table(k, d.Identity), d.Choice)
 		} else if f := identityFields[word]; f.print != nil {
 			out[i] = f.print(d.Identity)
@@ -83,7 +84,8 @@ func (g *wording) read(line string) (choice.Decision, error) {
 
 // match reads words by one phrase.
 func (g *wording) match(k int, words []string) (choice.Decision, bool) {
-	p, pattern := &phrases[k], phraseWords[k]
+	p := &phrases[k]
+	pattern := phraseWords[k]
 	d := choice.Decision{Identity: p.fixed, Choice: 1}
 	d.Kind = p.kind
 	if len(words) != len(pattern) {
@@ -145,7 +147,8 @@ func choiceWord(list []string, c uint32) string {
 func readChoice(list []string, word string) (uint32, bool) {
 	if name, number, ok := strings.Cut(word, ":"); ok || list == nil {
 		if !ok {
-			name, number = "", word
+			name = ""
+			number = word
 		}
 		c, err := strconv.ParseUint(number, 10, 32)
 		return uint32(c), err == nil && (name == "" || c < uint64(len(list)) && list[c] == name)

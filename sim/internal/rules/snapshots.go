@@ -83,8 +83,10 @@ func (a *Awaited) Most(of core.Instance, now core.Time, period, turn time.Durati
 	if of == a.of {
 		a.again++
 	}
-	if a.of = of; a.Since == 0 || a.again == 5 {
-		a.Since, a.again = now, 0
+	a.of = of
+	if a.Since == 0 || a.again == 5 {
+		a.Since = now
+		a.again = 0
 	}
 	return max(period/5<<a.again, min(2*(a.Took+turn+turn/50), 16*period/5))
 }
@@ -120,9 +122,11 @@ type Source struct {
 // were installed before: the end of one that was a single piece is seen by nobody.
 func (s *Source) Asked(from core.Seat, done uint64) {
 	if done != s.done {
-		s.done, s.Silent = done, 0
+		s.done = done
+		s.Silent = 0
 	}
-	s.From, s.Vain = from, false
+	s.From = from
+	s.Vain = false
 }
 
 // Ends notes that a process installs no snapshot any more.
@@ -141,7 +145,8 @@ const NextAsked = 200 * time.Millisecond
 // Asks judges which peer one of so many voters asks for entries.
 func (s *Source) Asks(seat, to core.Seat, st *replica.Status, voters int) *oracle.Violation {
 	again := s.Vain && to == s.From && st.Commit == s.commit
-	if s.Vain = false; again && voters > 2 {
+	s.Vain = false
+	if again && voters > 2 {
 		return oracle.Violated("liveness", "n%d asked n%d for a snapshot again, whose last one came to nothing, and should ask another node", seat, to)
 	}
 	return nil

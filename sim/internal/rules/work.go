@@ -128,7 +128,8 @@ func (u *Upkeep) Sliced(seat core.Seat, newest core.Instance, pages int) *oracle
 	if newest != u.Newest {
 		*u = Upkeep{Newest: newest}
 	}
-	u.Slices, u.Pages = u.Slices+1, max(u.Pages, pages)
+	u.Slices++
+	u.Pages = max(u.Pages, pages)
 	if u.Slices > MayWork(u.Pages) {
 		return oracle.Violated("bounded-resources", "n%d has worked on a file of %d pages %d times since its checkpoint at %d, without changes", seat, u.Pages, u.Slices, newest)
 	}

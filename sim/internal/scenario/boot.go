@@ -44,7 +44,8 @@ func playLongAbsence(s *sim.Stage) string {
 	back := s.Now
 	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: away.Id()})
 	s.Until("the node has caught up", 200, func() bool { return away.Up && away.Machine.Applied()+2 >= m.Machine.Applied() })
-	took, during := s.Now-back, len(wr.Acked)-before
+	took := s.Now - back
+	during := len(wr.Acked) - before
 	s.Wait(2)
 	if after := len(wr.Acked) - before; after == 0 {
 		s.Wrong("nothing was committed meanwhile")

@@ -43,7 +43,8 @@ func end(s *sim.Stage, wr *sim.Writer) string {
 	s.Converge()
 	var ids []core.MemberID
 	for _, v := range s.Truth.Ghost.Newest().Voters {
-		if ids = append(ids, v.ID); s.OK() && len(wr.Lost(s.Named(v.Name))) > 0 {
+		ids = append(ids, v.ID)
+		if s.OK() && len(wr.Lost(s.Named(v.Name))) > 0 {
 			s.Wrong("%s lacks acknowledged updates", v.Name)
 		}
 	}
@@ -82,7 +83,8 @@ func playReadmission(s *sim.Stage) string {
 }
 
 func playWipedSite(s *sim.Stage) string {
-	wr, n := begin(s), s.Nodes[1]
+	wr := begin(s)
+	n := s.Nodes[1]
 	if wr == nil {
 		return ""
 	}
@@ -102,7 +104,8 @@ func waitsFor(s *sim.Stage, wr *sim.Writer, n *cluster.Node) {
 	c := s.CutOff(n)
 	s.Wait(1)
 	before := len(wr.Acked)
-	if s.Wait(30); len(wr.Acked) > before {
+	s.Wait(30)
+	if len(wr.Acked) > before {
 		s.Wrong("%d updates were acknowledged without %s, which counts", len(wr.Acked)-before, s.Opts.Datacentre(n.Seat))
 	}
 	s.EndCut(c)
@@ -115,10 +118,12 @@ func playDiskReturns(s *sim.Stage) string {
 		return ""
 	}
 	n := s.Others(s.Serving())[0]
-	if withoutDisk(s, n, 15); s.OK() && s.Counts[config.FaultReadmitted] != 0 {
+	withoutDisk(s, n, 15)
+	if s.OK() && s.Counts[config.FaultReadmitted] != 0 {
 		s.Wrong("a disk has lost its vote after one and a half lease periods")
 	}
-	if withoutDisk(s, n, 40); s.OK() && !n.Retired() {
+	withoutDisk(s, n, 40)
+	if s.OK() && !n.Retired() {
 		s.Wrong("a disk that was replaced says: %v", s.Status(n).Vote)
 	}
 	change(s, n.Order(core.VerbPromote, nil))
@@ -129,7 +134,8 @@ func playDiskReturns(s *sim.Stage) string {
 // withoutDisk lets a node run on an empty disk for some tenths of a lease period, then on its own for four periods.
 func withoutDisk(s *sim.Stage, n *cluster.Node, tenths int64) {
 	s.Crash(n)
-	own, holds := n.Durable(), n.Ledger.Clone()
+	own := n.Durable()
+	holds := n.Ledger.Clone()
 	n.ReplaceDisk()
 	s.ComeBack(n)
 	s.Wait(tenths)

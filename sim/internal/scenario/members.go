@@ -19,7 +19,10 @@ func memberScenarios() []Scenario {
 		{Name: "pending-change", About: "a change is chosen and not in force: one node gets it in a snapshot, then all lose power, and it counts at its boundary",
 			Bug: "roll-not-in-snapshot", play: playPendingChange, opts: func(o *config.Options) {
 				spares(1)(o)
-				o.MaxEntries, o.FreezeEntries, o.Retain, o.Hold = 4, 1, 0, 1
+				o.MaxEntries = 4
+				o.FreezeEntries = 1
+				o.Retain = 0
+				o.Hold = 1
 			}},
 		{Name: "site-moved", About: "a lost datacentre is waived and replaced by another, later rebuilt under its name: each counts from its first voter on",
 			Bug: "waiver-outlives-site", play: playSiteMoved, opts: func(o *config.Options) {
@@ -69,7 +72,8 @@ func playReplace(s *sim.Stage) string {
 
 // playSleeper: nobody leads when it is back, and the only other node that is up is a learner by its file.
 func playSleeper(s *sim.Stage) string {
-	wr, sleeper := begin(s), s.Nodes[0]
+	wr := begin(s)
+	sleeper := s.Nodes[0]
 	if wr == nil {
 		return ""
 	}
@@ -88,7 +92,8 @@ func playSleeper(s *sim.Stage) string {
 // playPendingChange: no no-op passes, so that the cluster stays before the boundary. Every update is a freeze
 // point, and some are in flight behind the change.
 func playPendingChange(s *sim.Stage) string {
-	wr, g := begin(s), s.Truth.Ghost
+	wr := begin(s)
+	g := s.Truth.Ghost
 	if wr == nil {
 		return ""
 	}
@@ -130,7 +135,9 @@ func holdBoundary(s *sim.Stage, master *cluster.Node) func(_, _ core.Seat, _ cor
 
 // playSiteMoved: n0 and n3 stand in dc0, n1 in dc1, and the spare n2 in dc2.
 func playSiteMoved(s *sim.Stage) string {
-	wr, west, north := begin(s), s.Nodes[1], s.Nodes[2]
+	wr := begin(s)
+	west := s.Nodes[1]
+	north := s.Nodes[2]
 	if wr == nil {
 		return ""
 	}

@@ -17,7 +17,8 @@ func playOneTrip(s *sim.Stage) string {
 	}
 	s.Wait(20)
 	const updates = 200
-	messages, slowest := s.Stats.Messages, int64(0)
+	messages := s.Stats.Messages
+	slowest := int64(0)
 	for range updates {
 		start := s.Now
 		r := s.Write(m, nil)

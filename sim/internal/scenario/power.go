@@ -99,7 +99,9 @@ func (rep *PowerReport) boundary(seat core.Seat, op int) {
 	next := core.Seat((int(seat) + 1) % 3)
 	var found images
 	for _, b := range []blackout{{victims: one}, {victims: one.With(next)}, {victims: 0b111}, {victims: 0b111, late: true}} {
-		b.seat, b.op, b.again = seat, op, -1
+		b.seat = seat
+		b.op = op
+		b.again = -1
 		for b.image = 0; b.image == 0 || b.image < len(found); b.image++ {
 			rep.try(b, &found, nil)
 		}
@@ -184,7 +186,10 @@ func fixedRun(muted bool) (*sim.Stage, *sim.Writer) {
 	o := sim.StageOptions(3)
 	o.MaxEntries = 5
 	o.Sync = "disk"
-	o.FreezeEntries, o.Retain, o.Hold = 3, 0, 1 // checkpoints and cut logs on the way
+	// checkpoints and cut logs on the way
+	o.FreezeEntries = 3
+	o.Retain = 0
+	o.Hold = 1
 	s := sim.StageOf(sim.NewWorld(1, o, unevenDisks{}))
 	s.Muted = muted
 	s.StartAll()
@@ -215,7 +220,9 @@ func fixedRunOps() []int {
 func (b blackout) run(first, second *images, muted bool) *blackoutRun {
 	s, wr := fixedRun(muted)
 	c := &blackoutRun{Stage: s, blackout: b, first: first, second: second}
-	s.Script.Starts, s.Script.Started, s.Script.Died = c.starts, c.started, c.died
+	s.Script.Starts = c.starts
+	s.Script.Started = c.started
+	s.Script.Died = c.died
 	s.Wait(fixedRunLength)
 	if c.finished {
 		return c
@@ -249,16 +256,21 @@ func (c *blackoutRun) starts(n *cluster.Node) {
 
 func (c *blackoutRun) started(n *cluster.Node) {
 	if n.Seat == c.seat && n.Life == 2 && c.again >= 0 {
-		c.finished, c.Done = true, true
+		c.finished = true
+		c.Done = true
 	}
 }
 
 // died lets the victims lose power and start again.
 func (c *blackoutRun) died(n *cluster.Node) {
 	c.deaths++
-	image, from, most := c.image, c.first, firstImages
+	image := c.image
+	from := c.first
+	most := firstImages
 	if c.deaths == 2 {
-		image, from, most = c.againImage, c.second, secondImages
+		image = c.againImage
+		from = c.second
+		most = secondImages
 	}
 	if c.deaths > 2 || n.Seat != c.seat {
 		c.Wrong("n%d died for the %d-th time", n.Seat, c.deaths)

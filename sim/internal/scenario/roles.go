@@ -26,7 +26,11 @@ func roleScenarios() []Scenario {
 		{Name: "learner", About: "a learner has all that is chosen, also after an absence, and counts for nothing: beside one voter nothing is chosen",
 			Bug: "no-catch-up", play: playLearner, opts: func(o *config.Options) { o.Nodes = 4; only(&o.Learners, 3) }},
 		{Name: "hand-over", About: "6 hand-overs and 6 clean stops of the master under load: no pause but a few syncs, no read from an old lease",
-			Bug: "handover-keeps-lease", play: playHandOver, opts: func(o *config.Options) { o.FreezeEntries, o.Retain, o.Hold = 100, 0, 1 }},
+			Bug: "handover-keeps-lease", play: playHandOver, opts: func(o *config.Options) {
+				o.FreezeEntries = 100
+				o.Retain = 0
+				o.Hold = 1
+			}},
 	}
 }
 

@@ -85,10 +85,12 @@ func playStall(s *sim.Stage) string {
 		_, answer := msg.(*core.HeartbeatReply)
 		return (ask || answer) && (from == good.Seat || to == good.Seat)
 	}
-	before, elections := len(wr.Acked), s.Stats.Elections
+	before := len(wr.Acked)
+	elections := s.Stats.Elections
 	slow.Slow = s.Now + s.Lease(20)
 	s.Wait(20)
-	commits, elected := len(wr.Acked)-before, s.Stats.Elections-elections
+	commits := len(wr.Acked) - before
+	elected := s.Stats.Elections - elections
 	if elected != 0 || commits == 0 || s.Serving() != m {
 		s.Wrong("%d elections, %d commits during the stall, serving: %t", elected, commits, s.Serving() == m)
 	}
@@ -241,7 +243,8 @@ func playOneStands(s *sim.Stage) string {
 		s.ComeBack(m)
 		s.Wait(30)
 	}
-	if stood = s.Live.Stood - stood; stood > 2*deaths {
+	stood = s.Live.Stood - stood
+	if stood > 2*deaths {
 		s.Wrong("%d candidacies for %d places", stood, deaths)
 	}
 	s.Converge()

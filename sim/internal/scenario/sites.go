@@ -39,7 +39,8 @@ func playLocality(s *sim.Stage) string {
 		return ""
 	}
 	const far = 20_000_000 // one way, ns
-	s.Net.Extra[0][1], s.Net.Extra[1][0] = far, far
+	s.Net.Extra[0][1] = far
+	s.Net.Extra[1][0] = far
 	quickest := cluster.Never
 	for range 10 {
 		sent := s.Now
@@ -54,7 +55,8 @@ func playLocality(s *sim.Stage) string {
 	acked := 0
 	wr := s.Writer(1, 0)
 	s.Wait(80)
-	if acked = len(wr.Acked); acked > 0 {
+	acked = len(wr.Acked)
+	if acked > 0 {
 		s.Wrong("%d updates were acknowledged without the other datacentre", acked)
 	}
 	s.Net.End(c)
@@ -136,12 +138,14 @@ func playWaive(s *sim.Stage) string {
 	if s.Boot() == nil {
 		return ""
 	}
-	wr, lost := s.Writer(1, 0), s.Nodes[2]
+	wr := s.Writer(1, 0)
+	lost := s.Nodes[2]
 	wr.Looks = 40
 	s.Wait(10)
 	s.Crash(lost)
 	s.Wait(40)
-	before, start := len(wr.Acked), s.Now
+	before := len(wr.Acked)
+	start := s.Now
 	if !s.Order("waive dc2", cluster.Waive("dc2", true), 80) {
 		return ""
 	}

@@ -16,7 +16,12 @@ import (
 // what is gone, or have no room.
 func storeScenarios() []Scenario {
 	short := func(o *config.Options) {
-		o.MaxEntries, o.FreezeEntries, o.Retain, o.Hold, o.Chunk, o.Compress = 8, 20, 0, 1, 2000, true
+		o.MaxEntries = 8
+		o.FreezeEntries = 20
+		o.Retain = 0
+		o.Hold = 1
+		o.Chunk = 2000
+		o.Compress = true
 	}
 	return []Scenario{
 		{Name: "collapse", About: "the log stays short under load, an operator's collapse shortens it further, and restarts replay only what no checkpoint has",
@@ -25,13 +30,21 @@ func storeScenarios() []Scenario {
 			Bug: "snapshot-mislabelled", play: playSnapshot, opts: short},
 		{Name: "short-frames", About: "a master's short messages pass, its snapshot never comes: the others don't wait for it, and one of them leads",
 			Bug: "all-await-snapshots", play: playShortFrames, opts: func(o *config.Options) {
-				o.MaxEntries, o.FreezeEntries, o.Retain, o.Hold = 2, 2, 0, 1
+				o.MaxEntries = 2
+				o.FreezeEntries = 2
+				o.Retain = 0
+				o.Hold = 1
 			}},
 		{Name: "disk-full", About: "a cluster whose disks are full takes deletes only, and goes on by itself when there is room",
 			Bug: "full-disk-stops", play: playDiskFull, opts: short},
 		{Name: "small-disk", About: "on small disks the log that nobody needs goes, whatever its retention, before an update is refused; a node that was away comes back by snapshot",
 			Bug: "retention-before-room", play: playSmallDisk, opts: func(o *config.Options) {
-				o.Segment, o.MaxEntries, o.FreezeEntries, o.Retain, o.Reserve, o.Period = 64<<10, 0, 0, 1<<30, 128<<10, 1000
+				o.Segment = 64 << 10
+				o.MaxEntries = 0
+				o.FreezeEntries = 0
+				o.Retain = 1 << 30
+				o.Reserve = 128 << 10
+				o.Period = 1000
 			}},
 		{Name: "divergence", About: "a node whose store has diverged is found by its digest, serves nothing, keeps the evidence and gets a snapshot",
 			Bug: "marks-not-compared", play: playDivergence, opts: short},
@@ -45,9 +58,11 @@ func playCollapse(s *sim.Stage) string {
 	if m == nil {
 		return ""
 	}
-	wr, most := s.Writer(1, 0), 0
+	wr := s.Writer(1, 0)
+	most := 0
 	for range 150 { // at each of these instants a power loss would find no gap
-		if s.Wait(1); !s.OK() {
+		s.Wait(1)
+		if !s.OK() {
 			return ""
 		}
 		for _, n := range s.Nodes {
@@ -124,7 +139,8 @@ func playSnapshot(s *sim.Stage) string {
 	s.ComeBack(away)
 	// A process may put the snapshot in place and die before it hears of that: the next process finds it.
 	s.Until("a snapshot is installed", 1000, func() bool { return away.Up && away.Replica != nil && s.Status(away).Log.Base > last+1 })
-	s.Script.Starts, s.Script.Died = nil, nil
+	s.Script.Starts = nil
+	s.Script.Died = nil
 	if away.Up {
 		away.Disk.FailAfter(-1)
 	}
@@ -230,7 +246,8 @@ func playDivergence(s *sim.Stage) string {
 	odd.Strays = true
 	wr := s.Writer(1, 0)
 	s.Until("the store diverges", 10, func() bool { return odd.Astray })
-	before, since := s.Stats.Snapshots, s.Now
+	before := s.Stats.Snapshots
+	since := s.Now
 	s.Until("it is found and rebuilt", 200, func() bool { return s.Stats.Snapshots > before && !odd.Astray })
 	took := s.Now - since
 	wr.Stopped = true

@@ -97,7 +97,8 @@ func (l *Link) reset(s sight) {
 		l.deadUntil = min(l.deadUntil, net.run.Now()+int64(net.opts.Lease)/HealedDelay)
 	}
 	l.epoch++
-	l.rest, l.endsAt = nil, 0
+	l.rest = nil
+	l.endsAt = 0
 	net.run.Line(trace.Network, l.from, "connection to n%d breaks, seen by %s", l.to, s)
 }
 
@@ -106,7 +107,10 @@ func (l *Link) reset(s sight) {
 func (l *Link) catchUp(soon int64) {
 	if l.latest > soon {
 		l.epoch++
-		l.voidFrom, l.latest, l.rest, l.endsAt = soon, soon, nil, 0
+		l.voidFrom = soon
+		l.latest = soon
+		l.rest = nil
+		l.endsAt = 0
 	}
 }
 

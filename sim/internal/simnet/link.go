@@ -161,7 +161,8 @@ func (l *Link) departs(size int) int64 {
 // add puts a message into the frame being built.
 func (l *Link) add(id choice.Identity, env *core.Envelope) {
 	if len(l.building) == 0 {
-		l.building, l.first = frame.Begin(nil, env.Version), id
+		l.building = frame.Begin(nil, env.Version)
+		l.first = id
 	}
 	l.building = frame.AppendEnvelope(l.building, env)
 }
@@ -176,7 +177,9 @@ func (l *Link) flush() {
 	if len(l.building) == 0 {
 		return
 	}
-	net, id, f := l.net, l.first, l.building
+	net := l.net
+	id := l.first
+	f := l.building
 	frame.End(f, 0)
 	l.building = nil
 	if len(f) > ShortFrame && net.run.Now() < l.Short {
@@ -184,7 +187,8 @@ func (l *Link) flush() {
 		net.run.Line(trace.Network, l.from, "its frame for n%d is too long: %d bytes", l.to, len(f))
 		return
 	}
-	sent, mark := f, intact
+	sent := f
+	mark := intact
 	if l.troubled() {
 		sent, mark = l.damage(id, f)
 	}

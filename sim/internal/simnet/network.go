@@ -64,7 +64,10 @@ func New(run Run, opts *config.Options) *Network {
 				laws[name] = choice.DelayLaw(name, net.opts.Lease)
 			}
 			l := &net.Links[from][to]
-			l.net, l.from, l.to, l.delay = net, uint8(from), uint8(to), laws[name]
+			l.net = net
+			l.from = uint8(from)
+			l.to = uint8(to)
+			l.delay = laws[name]
 		}
 	}
 	return net
@@ -114,14 +117,16 @@ func (net *Network) Flush(from uint8) {
 
 // Heal ends what holds messages up; cuts end by themselves.
 func (net *Network) Heal() {
-	net.Stopped, net.Unseen = [config.KindGroupEnd]int64{}, [config.MaxNodes]int64{}
+	net.Stopped = [config.KindGroupEnd]int64{}
+	net.Unseen = [config.MaxNodes]int64{}
 	soon := net.run.Now() + int64(net.opts.Lease)/HealedDelay
 	for from := range net.Links {
 		for to := range net.Links[from] {
 			l := &net.Links[from][to]
 			net.LateUntil = max(net.LateUntil, l.Clogged)
 			l.burst, l.freeAt, l.Clogged, l.deadUntil = 0, 0, min(l.Clogged, net.run.Now()), min(l.deadUntil, soon)
-			l.Without, l.Short = [config.KindGroupEnd]int64{}, 0
+			l.Without = [config.KindGroupEnd]int64{}
+			l.Short = 0
 			l.catchUp(soon)
 			l.hurry(soon)
 		}
@@ -141,7 +146,8 @@ func (net *Network) stops(msg core.Message) bool {
 // Arrive brings a frame to its addressee, if it is up and in reach. A frame from
 // an earlier process of either end is delivered like any other.
 func (net *Network) Arrive(p *Packet) {
-	run, l := net.run, &net.Links[p.From][p.To]
+	run := net.run
+	l := &net.Links[p.From][p.To]
 	if net.run.Now() < l.Clogged {
 		run.Schedule(l.Clogged, p)
 		return
@@ -173,10 +179,12 @@ func (net *Network) Arrive(p *Packet) {
 // read takes frames out of what has arrived on a connection, as production does.
 // Bytes that are wrong end it; none of them may come through as a message (exact-recovery).
 func (net *Network) read(l *Link, p *Packet) {
-	b, wrong := p.Frame, p.Mark == damaged || p.Mark == shortened
+	b := p.Frame
+	wrong := p.Mark == damaged || p.Mark == shortened
 	if p.Mark != Replayed {
 		if half := l.half(net.ends[l.to].Life, net.run.Now()); len(half) > 0 {
-			b, wrong = append(half, b...), true
+			b = append(half, b...)
+			wrong = true
 		}
 	}
 	if p.Mark == shortened {
@@ -190,7 +198,8 @@ func (net *Network) read(l *Link, p *Packet) {
 			return
 		}
 		if wrong && net.opts.FIFO && errors.Is(err, io.ErrUnexpectedEOF) {
-			l.rest, l.restLife = b[taken:], net.ends[l.to].Life
+			l.rest = b[taken:]
+			l.restLife = net.ends[l.to].Life
 			return
 		}
 		if err == nil {

@@ -77,7 +77,8 @@ func (t *Timeline) lands(key string, copied bool) {
 	case !known:
 		return
 	case !copied && len(flying) > 0:
-		k, t.sent[key] = flying[0], flying[1:]
+		k = flying[0]
+		t.sent[key] = flying[1:]
 	default:
 		t.Arrows = append(t.Arrows, t.Arrows[k])
 		k = len(t.Arrows) - 1

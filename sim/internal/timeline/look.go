@@ -14,7 +14,8 @@ import (
 // Look takes in what has changed by an event.
 func (t *Timeline) Look() {
 	w := t.w
-	if t.End = w.Now; t.frozen {
+	t.End = w.Now
+	if t.frozen {
 		return
 	}
 	if !w.Healed {
@@ -69,7 +70,8 @@ func during(spans []Span, on bool, now, until int64, text string) []Span {
 	case on:
 		spans[last].Until = until
 	case open:
-		if spans[last].End = now; spans[last].Until > 0 {
+		spans[last].End = now
+		if spans[last].Until > 0 {
 			spans[last].End = min(now, spans[last].Until)
 		}
 	}
@@ -100,10 +102,15 @@ func tick(n *cluster.Node, now int64) LaneTick {
 	if n.Up && n.Replica != nil {
 		s := n.Replica.Status(n.Clk.At(now))
 		t.Up, t.Role, t.Ballot, t.Promised = true, s.Role.String(), s.Ballot.String(), s.Promised.String()
-		t.Commit, t.Applied, t.Last, t.Waiting = uint64(s.Commit), uint64(s.Applied), uint64(s.Last), s.Waiting
+		t.Commit = uint64(s.Commit)
+		t.Applied = uint64(s.Applied)
+		t.Last = uint64(s.Last)
+		t.Waiting = s.Waiting
 		t.Durable.Checkpoint = uint64(s.Checkpoint)
 	}
-	t.Durable.Promised, t.Durable.Commit, t.Durable.Last = n.Ledger.Hard.Promised.String(), uint64(n.Ledger.Hard.Commit), uint64(n.Ledger.Last)
+	t.Durable.Promised = n.Ledger.Hard.Promised.String()
+	t.Durable.Commit = uint64(n.Ledger.Hard.Commit)
+	t.Durable.Last = uint64(n.Ledger.Last)
 	return t
 }
 
@@ -139,7 +146,9 @@ func (t *Timeline) lookAtBudget() {
 	if out == t.out && voters == t.voters && w.Budget.Overdrawn == t.overdrawn && len(t.Budget) > 0 {
 		return
 	}
-	t.out, t.voters, t.overdrawn = out, voters, w.Budget.Overdrawn
+	t.out = out
+	t.voters = voters
+	t.overdrawn = w.Budget.Overdrawn
 	for _, n := range w.Nodes {
 		if !out.Has(n.Seat) && voters.Has(n.Seat) && w.Budget.Viable(out.With(n.Seat)) {
 			spare = spare.With(n.Seat)
@@ -205,7 +214,8 @@ func cutText(cut *[config.MaxNodes][config.MaxNodes]bool, nodes int) string {
 
 func (t *Timeline) lookAtClient(i int, c *cluster.Client) {
 	for len(t.current) <= i {
-		t.current, t.calls = append(t.current, nil), append(t.calls, -1)
+		t.current = append(t.current, nil)
+		t.calls = append(t.calls, -1)
 	}
 	if old := t.current[i]; old != nil {
 		call := &t.Calls[t.calls[i]]
@@ -215,10 +225,12 @@ func (t *Timeline) lookAtClient(i int, c *cluster.Client) {
 			}
 			return
 		}
-		call.End, call.Outcome = t.w.Now, outcomeWords[old.Outcome]
+		call.End = t.w.Now
+		call.Outcome = outcomeWords[old.Outcome]
 		call.Text = old.Words()
 	}
-	if t.current[i] = c.Current; c.Current != nil {
+	t.current[i] = c.Current
+	if c.Current != nil {
 		t.calls[i] = len(t.Calls)
 		t.Calls = append(t.Calls, Call{Client: i, Begin: c.Current.Sent, End: -1, Nodes: []int{int(c.Current.Node)},
 			Text: c.Current.Words(), Outcome: outcomeWords[cluster.Pending]})

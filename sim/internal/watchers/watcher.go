@@ -90,13 +90,15 @@ func (w *Watcher) connect() {
 	world := w.crowd.w
 	n := choice.Pick(w.dice, world.Nodes...)
 	if w.Prefer != nil {
-		n, w.Prefer = w.Prefer, nil
+		n = w.Prefer
+		w.Prefer = nil
 	}
 	p := process{n, n.Life}
 	if !serves(p) {
 		return
 	}
-	f, from := n.Replica.Reads().Freshness(), w.receiver.Resume()
+	f := n.Replica.Reads().Freshness()
+	from := w.receiver.Resume()
 	c := &connection{process: p, cursor: changefeed.NewWatcher(w.prefix, from, f.Cluster), doubts: f.Doubts,
 		maxBytes: choice.Pick(w.dice, 9, 100, 2<<10, 32<<10), awake: true, heard: world.Now}
 	c.advance(w.crowd)
@@ -115,7 +117,8 @@ func (w *Watcher) leave() {
 func (w *Watcher) take() {
 	c := w.conn
 	message, more, err := c.cursor.Next(c, w.crowd.indexOf(c.process).Poll(c.subscription), c.maxBytes)
-	c.awake, c.heard = more || err == errApplying, w.crowd.w.Now
+	c.awake = more || err == errApplying
+	c.heard = w.crowd.w.Now
 	if err != nil && err != errApplying || w.byChance(100) {
 		w.leave()
 		return
@@ -136,7 +139,8 @@ func (w *Watcher) hear(b watch.Batch) {
 	if w.crowd.Found == nil {
 		w.report(w.told.Batch(b))
 	}
-	w.Place, w.Changes = b.Place, w.Changes+len(b.Changes)
+	w.Place = b.Place
+	w.Changes += len(b.Changes)
 	if b.Reset {
 		w.Resets++
 	}

@@ -50,7 +50,8 @@ func (w *Writer) Flush(ctx context.Context) error {
 		return err
 	}
 	w.Stored += w.steps.Len()
-	w.steps, w.bytes = client.Sequence{}, 0
+	w.steps = client.Sequence{}
+	w.bytes = 0
 	return nil
 }
 

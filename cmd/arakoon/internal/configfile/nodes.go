@@ -60,7 +60,8 @@ func (e *editor) set(n Node) error {
 	}
 	placed := n.place(e.nodes, like.ClientPort, e.cfg.TLS.Service && !e.cfg.TLS.Optional)
 	if n.Port == 0 && placed.ClientPort == like.ClientPort && like.AdminPort != 0 {
-		placed.MessagingPort, placed.AdminPort = like.MessagingPort, like.AdminPort
+		placed.MessagingPort = like.MessagingPort
+		placed.AdminPort = like.AdminPort
 	}
 	if like.EtcdPort != 0 { // as far from the client port as there
 		placed.EtcdPort = like.EtcdPort + placed.ClientPort - like.ClientPort
@@ -88,7 +89,8 @@ func (e *editor) move(was, now *config.Node) {
 var inherited = []string{"home", "tlog_dir", "tlx_dir", "log_dir", "log_level", "datacentre"}
 
 func (e *editor) addNode(n *config.Node) {
-	entries, first := addressEntries(n), e.text.Section(e.cfg.Nodes[0].Name)
+	entries := addressEntries(n)
+	first := e.text.Section(e.cfg.Nodes[0].Name)
 	shares := slices.ContainsFunc(e.nodes, func(o config.Node) bool { return slices.Contains(o.IPs, n.IPs[0]) })
 	for _, key := range inherited {
 		if entry, ok := first.Lookup(key); ok {
@@ -103,7 +105,8 @@ func (e *editor) addNode(n *config.Node) {
 		entries = append(entries, config.Entry{Key: "tls_cert", Value: stem + ".crt"}, config.Entry{Key: "tls_key", Value: stem + ".key"})
 	}
 	e.text.AddSection(n.Name, entries)
-	e.nodes, e.Added = append(e.nodes, *n), append(e.Added, n.Name)
+	e.nodes = append(e.nodes, *n)
+	e.Added = append(e.Added, n.Name)
 }
 
 // setGlobal lists the voters. An admin port that others can reach now must not speak plain HTTP any more.

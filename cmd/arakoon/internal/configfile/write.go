@@ -39,7 +39,8 @@ var (
 func ParseNode(text string) (n Node, err error) {
 	n.Host = text
 	if name, rest, named := strings.Cut(text, "="); named {
-		if n.Name, n.Host = name, rest; !nodeName.MatchString(name) || name == "global" {
+		n.Name, n.Host = name, rest
+		if !nodeName.MatchString(name) || name == "global" {
 			return n, fmt.Errorf("%q can't be a node's name: use letters, digits, _ and -", name)
 		}
 	}

@@ -69,7 +69,8 @@ func Run(ctx context.Context, c *client.Client, o Options, out io.Writer) error 
 // complete fills in the defaults, and returns the phases to run.
 func (o *Options) complete() (scenario []phase, err error) {
 	o.Keys, o.Batch, o.Clients = cmp.Or(o.Keys, 1_000_000), cmp.Or(o.Batch, 100), cmp.Or(o.Clients, 1)
-	o.KeyBytes, o.ValueBytes = max(o.KeyBytes, 12), max(o.ValueBytes, 10)
+	o.KeyBytes = max(o.KeyBytes, 12)
+	o.ValueBytes = max(o.ValueBytes, 10)
 	if min(o.Keys, o.Batch, o.Clients) < 0 || o.Clients > maxClients || o.Batch > command.MaxSteps || max(o.KeyBytes, o.ValueBytes) >= command.MaxValueBytes {
 		return nil, fmt.Errorf("no number may be negative; there are at most %d clients and %d keys in a sequence, and sizes are below %d",
 			maxClients, command.MaxSteps, command.MaxValueBytes)

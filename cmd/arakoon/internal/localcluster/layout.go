@@ -138,7 +138,8 @@ func FreePorts(n int) ([]int, error) {
 		if len(ports) == n {
 			return ports, nil
 		}
-		if port++; port >= highPort {
+		port++
+		if port >= highPort {
 			port = lowPort
 		}
 		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))

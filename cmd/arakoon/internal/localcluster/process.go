@@ -73,7 +73,8 @@ func (c *Cluster) Start(name string) error {
 	defer func() { _ = out.Close() }() // the child has its own descriptor
 	cmd := exec.Command(cmp.Or(c.binaries[name], c.opts.Binary), "server", "--config", cmp.Or(c.configs[name], c.Config().File), "--node", name)
 	cmd.Env = append(os.Environ(), c.opts.Env...)
-	cmd.Stdout, cmd.Stderr = out, out
+	cmd.Stdout = out
+	cmd.Stderr = out
 	cmd.SysProcAttr = childAttributes()
 	if err := c.spawn.start(cmd); err != nil {
 		return fmt.Errorf("node %s: %w", name, err)

@@ -68,7 +68,8 @@ func (c *Cluster) WaitEqual(ctx context.Context) (admin.StatusPage, error) {
 			pages = append(pages, page)
 		}
 		if len(pages) == len(c.Names()) {
-			if why = different(pages); why == nil {
+			why = different(pages)
+			if why == nil {
 				return pages[0], nil
 			}
 		}

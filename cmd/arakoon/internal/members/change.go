@@ -112,7 +112,8 @@ func (c *Changer) survey(ctx context.Context) error {
 	c.master = s.answers[best.Source].node
 	if m := best.Find(best.Source); m != nil && c.master.AdminPort == 0 { // a client's file has none
 		c.master = new(*c.master)
-		c.master.AdminPort, c.master.AdminIP = m.AdminPort, m.AdminIP
+		c.master.AdminPort = m.AdminPort
+		c.master.AdminIP = m.AdminIP
 	}
 	return nil
 }
@@ -200,7 +201,8 @@ func (c *Changer) try(ctx context.Context, a *attempt) (done bool, err error) {
 	a.seenInLog = a.seenInLog || underWay(&a.order, c.last)
 	state, err := c.post(ctx, &a.order)
 	if err == nil {
-		a.done, a.order.Repeated = state.Done, true
+		a.done = state.Done
+		a.order.Repeated = true
 		c.reportWaiting(a, state.Waiting)
 		return false, nil
 	}
@@ -246,7 +248,8 @@ func (c *Changer) watch(a *attempt, closed error) (done bool, err error) {
 }
 
 func (c *Changer) reportWaiting(a *attempt, what string) {
-	if a.lastAnswerAt = time.Now(); what != "" {
+	a.lastAnswerAt = time.Now()
+	if what != "" {
 		name := a.order.Node.Name + ": "
 		a.waitingFor = strings.TrimPrefix(what, name)
 		c.Progress(name + a.waitingFor)

@@ -25,7 +25,8 @@ func (c *Changer) checkNewcomer(ctx context.Context, n *config.Node) error {
 
 // checkJoinable says why a node can't join a cluster, if it can't.
 func checkJoinable(a answer, cluster string) error {
-	n, m := a.node, a.membership
+	n := a.node
+	m := a.membership
 	switch {
 	case errors.Is(a.err, ErrOldBuild):
 		return fmt.Errorf("%s: %w", n.Name, a.err)

@@ -69,14 +69,17 @@ func Count(ms *client.Membership) string {
 func Outcome(o *core.Order, was, is *client.Membership) []string {
 	name := o.Node.Name
 	since := fmt.Sprintf("since instance %d: a majority is %d of %d", is.Epoch, is.Needed, is.Voters)
-	lines, off := []string{name + " votes " + since}, o.Old
+	lines := []string{name + " votes " + since}
+	off := o.Old
 	switch m := was.Find(name); {
 	case o.Verb == core.VerbAddLearner:
 		return []string{name + " is a learner: it follows the log, and votes after arakoon member promote " + name}
 	case o.Verb == core.VerbRemove && m != nil && m.Voter:
-		lines, off = []string{name + " votes no more " + since}, name
+		lines = []string{name + " votes no more " + since}
+		off = name
 	case o.Verb == core.VerbRemove:
-		lines, off = []string{name + " is no learner any more"}, name
+		lines = []string{name + " is no learner any more"}
+		off = name
 	}
 	if is.Rule == core.RuleLocality.String() {
 		lines = slices.Concat(lines, onlyIn(was, is, "no voter is in %s any more: updates don't wait for it"),

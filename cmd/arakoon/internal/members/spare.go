@@ -121,7 +121,8 @@ func otherVoters(ms *client.Membership, name string) []client.Member {
 // whyIndispensable says why updates stop without a node even if all others are well; "" if they
 // don't.
 func whyIndispensable(ms *client.Membership, name, onlyMaster string) string {
-	self, others := ms.Find(name), otherVoters(ms, name)
+	self := ms.Find(name)
+	others := otherVoters(ms, name)
 	switch {
 	case self == nil || !self.Voter:
 		return ""

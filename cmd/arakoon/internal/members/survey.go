@@ -99,7 +99,8 @@ func RunSurvey(ctx context.Context, file *config.Config) *Survey {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
 	s := &Survey{file: file, answers: map[string]answer{}}
-	asked, answers := map[string]bool{}, make(chan answer)
+	asked := map[string]bool{}
+	answers := make(chan answer)
 	start := func(n *config.Node) {
 		if key := n.Name + " " + addressText(n); !asked[key] && len(asked) < maxQuestions {
 			asked[key] = true
@@ -111,7 +112,8 @@ func RunSurvey(ctx context.Context, file *config.Config) *Survey {
 	}
 	for got := 0; got < len(asked); got++ {
 		a := <-answers
-		if s.record(a); !s.isOurCluster(a.membership) {
+		s.record(a)
+		if !s.isOurCluster(a.membership) {
 			continue
 		}
 		for i := range a.membership.Members {
@@ -220,7 +222,8 @@ func (s *Survey) locate(m *client.Member) config.Node {
 		n = *own
 		n.Learner = !m.Voter
 		if s.file.File == "" { // --endpoints names client ports only
-			n.AdminPort, n.AdminIP = m.AdminPort, m.AdminIP
+			n.AdminPort = m.AdminPort
+			n.AdminIP = m.AdminIP
 		}
 	}
 	return n

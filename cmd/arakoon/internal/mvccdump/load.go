@@ -59,7 +59,8 @@ func (l *Loader) ReadLine(ctx context.Context, line string) error {
 	if err := l.parse(line); err != nil {
 		return err
 	}
-	if l.bytes += len(line); l.bytes < partBytes && len(l.part.Leases)+len(l.part.Entries) < partItems {
+	l.bytes += len(line)
+	if l.bytes < partBytes && len(l.part.Leases)+len(l.part.Entries) < partItems {
 		return nil
 	}
 	return l.send(ctx)
@@ -91,7 +92,9 @@ func (l *Loader) send(ctx context.Context) error {
 		return fmt.Errorf("the keys of etcd's clients are not restored: %w", err)
 	}
 	l.part.Number++
-	l.part.Leases, l.part.Entries, l.bytes = nil, nil, 0
+	l.part.Leases = nil
+	l.part.Entries = nil
+	l.bytes = 0
 	return nil
 }
 
@@ -100,7 +103,8 @@ var errMalformed = errors.New("the line is no lease or key of etcd's clients as 
 func (l *Loader) parse(line string) error {
 	var lease mvcc.Lease
 	if rest, found := strings.CutPrefix(line, leasePrefix); found && parseNumbers(rest, &lease.ID, &lease.TTL) {
-		l.part.Leases, l.Leases = append(l.part.Leases, lease), l.Leases+1
+		l.part.Leases = append(l.part.Leases, lease)
+		l.Leases++
 		return nil
 	}
 	rest, found := strings.CutPrefix(line, keyPrefix)
@@ -110,7 +114,8 @@ func (l *Loader) parse(line string) error {
 	if !found || !parseNumbers(rest, &e.CreateRevision, &e.ModRevision, &e.Version, &e.Lease) {
 		return errMalformed
 	}
-	l.part.Entries, l.Keys = append(l.part.Entries, e), l.Keys+1
+	l.part.Entries = append(l.part.Entries, e)
+	l.Keys++
 	return nil
 }
 

@@ -61,7 +61,9 @@ func (l *Log) openSinks(sinks []config.Sink, stdout io.Writer) (io.Writer, error
 			return nil, err
 		}
 		spool := NewSpool(f)
-		l.files, l.spools, all = append(l.files, f), append(l.spools, spool), append(all, spool)
+		l.files = append(l.files, f)
+		l.spools = append(l.spools, spool)
+		all = append(all, spool)
 	}
 	return io.MultiWriter(all...), nil
 }

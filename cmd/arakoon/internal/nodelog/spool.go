@@ -49,7 +49,8 @@ func (s *Spool) Write(p []byte) (int, error) {
 			s.waiting = append(s.waiting, '\n')
 		}
 		s.waiting = fmt.Appendf(s.waiting, `{"level":"warning","msg":"lines are missing here: nobody took them","lines":%d}`+"\n", s.dropped)
-		s.dropped, s.torn = 0, false
+		s.dropped = 0
+		s.torn = false
 	}
 	s.waiting = append(s.waiting, p...)
 	s.signal()
@@ -68,7 +69,8 @@ func (s *Spool) run() {
 	defer close(s.ended)
 	for range s.wake {
 		s.mu.Lock()
-		text, last := s.waiting, s.closed
+		text := s.waiting
+		last := s.closed
 		s.waiting = nil
 		s.mu.Unlock()
 		if n, err := s.to.Write(text); err != nil {

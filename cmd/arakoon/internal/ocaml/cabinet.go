@@ -45,7 +45,8 @@ func readCabinet(name string, r io.ReaderAt, size int64, visit func(key, value [
 		if err != nil {
 			return Store{}, err
 		}
-		previous, id = id, next
+		previous = id
+		id = next
 	}
 	if previous != file.field(atLastLeaf) || c.keys != file.field(atKeyCount) {
 		return Store{}, file.placeOf(atLastLeaf).damage("the header wants %d keys up to leaf %d; there are %d up to leaf %d",
@@ -65,7 +66,9 @@ func (c *cabinet) readLeaf(id, previous uint64) (next uint64, err error) {
 		return 0, leaf.place.damage("leaf %d follows leaf %d, and names %d", id, previous, before)
 	}
 	for leaf.more() {
-		keyLength, valueLength, duplicates := leaf.number(), leaf.number(), leaf.number()
+		keyLength := leaf.number()
+		valueLength := leaf.number()
+		duplicates := leaf.number()
 		key, value := leaf.bytes(keyLength), leaf.bytes(valueLength)
 		if leaf.err != nil {
 			break
@@ -76,7 +79,8 @@ func (c *cabinet) readLeaf(id, previous uint64) (next uint64, err error) {
 		if err := c.sortOut(leaf.place, key, value); err != nil {
 			return 0, err
 		}
-		c.keys, c.lastKey = c.keys+1, key
+		c.keys++
+		c.lastKey = key
 	}
 	if leaf.err != nil {
 		return 0, leaf.place.unreadable("a leaf", leaf.err)

@@ -84,7 +84,10 @@ func (f *hashFile) find(key string) (*fieldReader, error) {
 		if magic := r.byte(); magic != recordMagic && r.err == nil {
 			return nil, r.place.damage("a link leads here, and no record begins here")
 		}
-		ownHash, left, right, _ := r.byte(), f.link(r), f.link(r), r.bytes(2)
+		ownHash := r.byte()
+		left := f.link(r)
+		right := f.link(r)
+		_ = r.bytes(2)
 		keyLength, valueLength := r.number(), r.number()
 		own := r.bytes(min(keyLength, maxPageKey))
 		switch order := cmp.Or(cmp.Compare(hash, ownHash), len(key)-len(own), strings.Compare(key, string(own))); {
@@ -107,7 +110,8 @@ func (f *hashFile) find(key string) (*fieldReader, error) {
 const maxPageKey = 32
 
 func (f *hashFile) hashes(key string) (bucket uint64, second byte) {
-	bucket, second = 19780211, 751%256
+	bucket = 19780211
+	second = 751 % 256
 	for k := range len(key) {
 		bucket = bucket*37 + uint64(key[k])
 		second = second*31 ^ key[len(key)-1-k]

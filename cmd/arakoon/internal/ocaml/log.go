@@ -42,9 +42,11 @@ func OpenLog(ctx context.Context, dirs []string) (*Log, error) {
 	next := End
 	for k := len(files) - 1; k >= 0 && ctx.Err() == nil; k-- {
 		f := &files[k]
-		f.first, f.next = End, next
+		f.first = End
+		f.next = next
 		_ = f.read(func(e *Entry) error { // damage is met again if the file is needed
-			f.first, next = e.Instance, e.Instance
+			f.first = e.Instance
+			next = e.Instance
 			return errEnough
 		})
 		if f.first != End && f.next < f.first {
@@ -64,7 +66,8 @@ func listLogFiles(dirs []string) (files []logFile, err error) {
 			return nil, err
 		}
 		for _, name := range names {
-			match, path := logFileName.FindStringSubmatch(name.Name()), filepath.Join(dir, name.Name())
+			match := logFileName.FindStringSubmatch(name.Name())
+			path := filepath.Join(dir, name.Name())
 			if match == nil {
 				continue
 			}
@@ -139,7 +142,8 @@ var ErrBeginsLater = errors.New("the log begins too late")
 // first, and ignores damage behind the entry of last. A gap is Damage.
 func (l *Log) Replay(ctx context.Context, first, last int64, apply func(*Entry) error) (Replayed, error) {
 	r := replay{first: first, last: last, apply: apply}
-	r.Last, r.Highest = first-1, -1
+	r.Last = first - 1
+	r.Highest = -1
 	err := r.readFiles(ctx, l.files)
 	damaged := errors.As(err, new(*Damage))
 	switch {
@@ -176,7 +180,8 @@ func (r *replay) readFiles(ctx context.Context, files []logFile) error {
 				return err
 			}
 			r.Entries++
-			if r.Highest = max(r.Highest, e.Instance); e.Instance > f.next && r.held != nil && r.held.Instance >= f.next {
+			r.Highest = max(r.Highest, e.Instance)
+			if e.Instance > f.next && r.held != nil && r.held.Instance >= f.next {
 				return nil // a later file has it again
 			}
 			return r.hold(e)
@@ -206,7 +211,8 @@ func (r *replay) hold(e *Entry) error {
 		}
 		r.replaces = false
 	}
-	r.held, r.Last = e, max(r.Last, e.Instance)
+	r.held = e
+	r.Last = max(r.Last, e.Instance)
 	return nil
 }
 
@@ -230,7 +236,8 @@ func (r *replay) noteReplacement(e *Entry) {
 	if r.replaces || e.Instance < r.first || bytes.Equal(e.Value.b, r.held.Value.b) {
 		return
 	}
-	if r.Replaced++; r.Replaced == 1 {
+	r.Replaced++
+	if r.Replaced == 1 {
 		r.FirstReplaced = e.Place
 	}
 	r.replaces = true

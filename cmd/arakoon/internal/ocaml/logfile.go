@@ -40,7 +40,8 @@ const snappyHeader = "\x06\x00\x00\x00snappy"
 
 // readLogFile gives every entry of a file to visit, until that fails. The name says which container it is.
 func readLogFile(name string, r io.Reader, visit func(*Entry) error) error {
-	in, at := bufio.NewReaderSize(r, 64<<10), Place{File: name}
+	in := bufio.NewReaderSize(r, 64<<10)
+	at := Place{File: name}
 	switch filepath.Ext(name) {
 	case ".tlog":
 		return readEntries(in, at, visit)
@@ -87,7 +88,8 @@ func readEntries(in io.Reader, at Place, visit func(*Entry) error) error {
 // readEntry reads the body that follows a header, and returns its length too.
 func readEntry(in io.Reader, header []byte, at Place) (*Entry, int, error) {
 	e := &Entry{Place: at, Instance: int64(binary.LittleEndian.Uint64(header))}
-	sum, length := binary.LittleEndian.Uint32(header[8:]), binary.LittleEndian.Uint32(header[12:])
+	sum := binary.LittleEndian.Uint32(header[8:])
+	length := binary.LittleEndian.Uint32(header[12:])
 	switch {
 	case e.Instance == 0 && sum == 0 && length == 0:
 		return nil, 0, at.damage("zeros stand in place of an entry, as a power loss leaves them")
@@ -143,7 +145,8 @@ func (c container) readBlock(packed *io.LimitedReader, at Place, visit func(*Ent
 	if err != nil {
 		return 0, at.unreadable("a block", err)
 	}
-	last, inside := -1, at
+	last = -1
+	inside := at
 	inside.InBlock = true
 	err = readEntries(entries, inside, func(e *Entry) error {
 		last = e.Instance

@@ -19,13 +19,15 @@ func Unquote(s string) ([]byte, bool) {
 		case s[0] == '"':
 			return nil, false
 		case s[0] != '\\':
-			b, s = append(b, s[0]), s[1:]
+			b = append(b, s[0])
+			s = s[1:]
 		case len(s) >= 4 && s[1] >= '0' && s[1] <= '9':
 			v, err := strconv.ParseUint(s[1:4], 10, 8)
 			if err != nil {
 				return nil, false
 			}
-			b, s = append(b, byte(v)), s[4:]
+			b = append(b, byte(v))
+			s = s[4:]
 		default:
 			r, multibyte, rest, err := strconv.UnquoteChar(s, '"')
 			if err != nil {

@@ -173,7 +173,8 @@ func (d *decoder) update(yield func(Step) bool) {
 }
 
 func (d *decoder) step() (s Step, members int) {
-	switch s.Tag = Tag(d.U32()); s.Tag {
+	s.Tag = Tag(d.U32())
+	switch s.Tag {
 	case TagSet:
 		s.Key, s.Value = d.bytes(), command.Some(d.bytes())
 	case TagDelete, TagDeletePrefix, TagAssertExists:

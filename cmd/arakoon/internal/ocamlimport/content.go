@@ -92,7 +92,8 @@ func (c *Content) Warnings() (all []string) {
 			all = append(all, fmt.Sprintf(format, args...))
 		}
 	}
-	log, toEnd := &c.Log, c.options.Last == ocaml.End
+	log := &c.Log
+	toEnd := c.options.Last == ocaml.End
 	warn(c.Store.LeftOpen, "%s was not closed: unless its node was killed, it is a copy of a file in use and can't be trusted", c.options.Store)
 	warn(c.StoreKeys > 0 && c.Store.Next == 0, "%s has keys, and doesn't say of which instance: the log is replayed from its start", c.options.Store)
 	warn(c.repeatMatters, "a dump doesn't say whether its store had a part of instance %d already. A head.db hasn't; "+

@@ -66,7 +66,8 @@ func (c *Cluster) store(ctx context.Context, w *bulk.Writer, content *Content) e
 }
 
 func (c *Cluster) readBack(ctx context.Context, content *Content) error {
-	sum, keys := newEntryHash(), int64(0)
+	sum := newEntryHash()
+	keys := int64(0)
 	for entry, err := range c.Client.Scan(ctx, client.All()) {
 		if err != nil {
 			return err

@@ -144,8 +144,11 @@ func (r *running) start(configs []realnet.Config) error {
 	for _, c := range configs {
 		r.ports[c.Name] = newPipeListener()
 		c.ClientListener, c.AdminListener = r.ports[c.Name], newPipeListener()
-		c.TLS.Service, c.TLS.ValidateService, c.ReadOnly = false, false, false
-		c.StoreCache, c.Limits.Scarcity = storeCache, scarcity
+		c.TLS.Service = false
+		c.TLS.ValidateService = false
+		c.ReadOnly = false
+		c.StoreCache = storeCache
+		c.Limits.Scarcity = scarcity
 		server, err := realnet.Start(c)
 		if err != nil {
 			return fmt.Errorf("node %s: %w", c.Name, err)

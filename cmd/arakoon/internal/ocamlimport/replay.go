@@ -89,7 +89,8 @@ func (c *Content) readLog(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if c.newestFile = log.Newest(); c.newestFile == "" && len(c.options.Dirs) > 0 {
+	c.newestFile = log.Newest()
+	if c.newestFile == "" && len(c.options.Dirs) > 0 {
 		return fmt.Errorf("no log file (NNN.tlog, .tlx, .tlf, .tlc) is in %s: give the node's tlog_dir and tlx_dir", strings.Join(c.options.Dirs, ", "))
 	}
 	c.Log, err = log.Replay(ctx, c.Store.Next, c.options.Last, c.apply)

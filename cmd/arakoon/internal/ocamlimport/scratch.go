@@ -128,7 +128,8 @@ func (s *scratch) clearedPrefix(key string) (prefix string, hidden bool) {
 // nothing may be changed meanwhile.
 func (s *scratch) ascend(first string) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
-		old, changes := s.root.Cursor(), s.changes.Iter()
+		old := s.root.Cursor()
+		changes := s.changes.Iter()
 		defer func() { s.fail(old.Err()) }()
 		old.SeekGE(first)
 		for changed := changes.Seek(first); s.skipCleared(old) || changed; {
@@ -167,7 +168,8 @@ func (s *scratch) skipCleared(c *tree.Cursor) bool {
 }
 
 func (s *scratch) grow(bytes int) {
-	if s.bytes += bytes; s.bytes > s.limit {
+	s.bytes += bytes
+	if s.bytes > s.limit {
 		s.spill()
 	}
 }
@@ -216,7 +218,8 @@ type edits struct {
 
 // Next implements tree.Edits.
 func (e *edits) Next() (edit tree.Edit, ok bool) {
-	if ok = e.more; ok {
+	ok = e.more
+	if ok {
 		edit = tree.Edit{Key: e.iterator.Key(), Value: e.iterator.Value().Bytes, Deleted: !e.iterator.Value().Some}
 		e.more = e.iterator.Next()
 	}

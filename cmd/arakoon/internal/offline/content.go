@@ -48,7 +48,8 @@ func (c *content) loadIntoMemory() error {
 	if _, err := c.f.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
-	c.b, c.inMemory = b, true
+	c.b = b
+	c.inMemory = true
 	return nil
 }
 
@@ -59,7 +60,8 @@ func (c *content) resize(size int64) error {
 	case size < 0:
 		return fmt.Errorf("size %d", size)
 	case size == 0:
-		c.b, c.inMemory = nil, true
+		c.b = nil
+		c.inMemory = true
 		return nil
 	}
 	if err := c.loadIntoMemory(); err != nil {

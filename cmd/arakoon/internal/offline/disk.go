@@ -166,7 +166,8 @@ func (o *Disk) Create(p string) (disk.File, error) {
 	defer o.mu.Unlock()
 	c, err := o.find(p)
 	if errors.Is(err, disk.ErrNotExist) {
-		c, err = &content{}, nil
+		c = &content{}
+		err = nil
 		o.files[p] = c
 	}
 	if err != nil {
@@ -190,7 +191,8 @@ func (o *Disk) Rename(oldPath, newPath string) error {
 		return err
 	}
 	if oldPath != newPath {
-		o.files[newPath], o.files[oldPath] = c, nil
+		o.files[newPath] = c
+		o.files[oldPath] = nil
 	}
 	return nil
 }

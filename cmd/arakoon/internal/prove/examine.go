@@ -180,7 +180,8 @@ func openNode(o *Options, n *Node) (*openedNode, error) {
 	}
 	store, storeDisk, err := openStore(o, n)
 	if err != nil { // another node's may do
-		store, storeDisk = kvstore.New(kvstore.Options{Functions: o.Functions}), nil
+		store = kvstore.New(kvstore.Options{Functions: o.Functions})
+		storeDisk = nil
 	}
 	h := &openedNode{name: n.Name, store: store, storeDisk: storeDisk, storeProblem: err}
 	if err := h.openLog(o, n); err != nil {

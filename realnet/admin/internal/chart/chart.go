@@ -52,10 +52,13 @@ func (h *History) Charts() []Chart {
 }
 
 func (q quantity) chart(title string, samples []Sample, total func(*Sample) metrics.Total) Chart {
-	c, top, span := Chart{Title: title}, q.minTop, time.Minute
+	c := Chart{Title: title}
+	top := q.minTop
+	span := time.Minute
 	points := q.points(samples, total)
 	for _, p := range points {
-		span, c.Latest = max(span, p.age), ""
+		span = max(span, p.age)
+		c.Latest = ""
 		if !math.IsNaN(p.value) {
 			top, c.Latest = max(top, p.value), q.format(p.value)
 		}

@@ -75,7 +75,8 @@ func (c *Cluster) membership() *client.Membership {
 
 // votes reports whether a node is known to add to a majority now.
 func (c *Cluster) votes(r *Report) bool {
-	m, h := c.membership().Find(r.Name), r.Health()
+	m := c.membership().Find(r.Name)
+	h := r.Health()
 	return m != nil && m.Votes && r.Answer != nil && r.Answer.Cluster != "" && (h == nil || !h.VoteLost && !h.Diverged && h.Hanging == "")
 }
 

@@ -9,7 +9,8 @@ import (
 
 // NextFailure says in whole sentences what it would cost if one more voter failed.
 func (c *Cluster) NextFailure() string {
-	voting, m := c.names(c.votes), c.membership()
+	voting := c.names(c.votes)
+	m := c.membership()
 	spare := len(voting) - m.Needed
 	switch {
 	case c.master() == nil:

@@ -13,12 +13,14 @@ func noMaster(c *Cluster) []Finding {
 	if c.master() != nil {
 		return nil
 	}
-	voting, m := len(c.names(c.votes)), c.membership()
+	voting := len(c.names(c.votes))
+	m := c.membership()
 	f := Finding{Severity: Critical, What: "There is no master, though a majority votes",
 		Next: fmt.Sprintf("wait %s for the election; then look at the messaging ports, and at the nodes' logs", Duration(2*c.LeasePeriod))}
 	switch {
 	case m.Voters == 0:
-		f.What, f.Next = "There is no master: the cluster has not been founded, or this node has not heard of it", "start all nodes of the file"
+		f.What = "There is no master: the cluster has not been founded, or this node has not heard of it"
+		f.Next = "start all nodes of the file"
 	case voting < m.Needed:
 		f.What, f.Next = fmt.Sprintf("There is no master: %d of %d voters can vote, and a majority is %d", voting, m.Voters, m.Needed), c.wayToMajority()
 	}
@@ -64,9 +66,11 @@ func changeOfMembers(c *Cluster) []Finding {
 	var changes []string
 	for _, member := range m.Members {
 		if member.Joining {
-			changes, f.Nodes = append(changes, member.Name+" joins"), append(f.Nodes, member.Name)
+			changes = append(changes, member.Name+" joins")
+			f.Nodes = append(f.Nodes, member.Name)
 		} else if member.Leaving {
-			changes, f.Nodes = append(changes, member.Name+" leaves"), append(f.Nodes, member.Name)
+			changes = append(changes, member.Name+" leaves")
+			f.Nodes = append(f.Nodes, member.Name)
 		}
 	}
 	f.What = strings.TrimSuffix("A change of members is under way: "+list(changes), ": ")

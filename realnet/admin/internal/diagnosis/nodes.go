@@ -90,7 +90,8 @@ func silentNodes(c *Cluster) (all []Finding) {
 		}
 		f := Finding{Warning, r.Name + " is down or out of reach", "start it, or look at its machine and its network", []string{r.Name}}
 		if r.Connected {
-			f.What, f.Next = r.Name+" is connected, but doesn't answer on its client port", "see whether its machine runs, its process hangs, or a firewall is between the nodes"
+			f.What = r.Name + " is connected, but doesn't answer on its client port"
+			f.Next = "see whether its machine runs, its process hangs, or a firewall is between the nodes"
 		} else if r.Disconnected > 0 {
 			f.What = r.Name + " has been down or out of reach for " + Duration(r.Disconnected)
 		}

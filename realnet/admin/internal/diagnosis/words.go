@@ -24,7 +24,8 @@ func Duration(d time.Duration) string {
 func Bytes(n uint64) string {
 	units := []string{"B", "KiB", "MiB", "GiB", "TiB"}
 	for n >= 10<<10 && len(units) > 1 {
-		n, units = n>>10, units[1:]
+		n = n >> 10
+		units = units[1:]
 	}
 	return fmt.Sprintf("%d %s", n, units[0])
 }

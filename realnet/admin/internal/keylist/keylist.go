@@ -76,7 +76,8 @@ func Read(v View, r Request) (Page, error) {
 			return p, err
 		}
 	}
-	if p.Rows = rows; more {
+	p.Rows = rows
+	if more {
 		p.Next = startBehind(keys[len(keys)-1])
 	}
 	return p, nil
@@ -115,7 +116,8 @@ func (b *budget) reserve(bytes int) bool {
 func readRow(v View, user, key string) (Row, error) {
 	row := Row{Key: Printable(key)}
 	a, err := query(v, user, command.Get{Key: key}, func(bytes int) bool {
-		row.Size, row.Unread = int64(bytes), bytes > maxValueBytes
+		row.Size = int64(bytes)
+		row.Unread = bytes > maxValueBytes
 		return !row.Unread
 	})
 	row.Value = Printable(string(a.Value))

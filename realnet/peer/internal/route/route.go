@@ -209,7 +209,8 @@ func (t *Table) Lose(l *Link, now time.Time) bool {
 	if t.link != l {
 		return false
 	}
-	t.link, t.linkEndedAt = nil, now
+	t.link = nil
+	t.linkEndedAt = now
 	clear(t.missed)
 	return true
 }

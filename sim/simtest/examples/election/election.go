@@ -63,19 +63,22 @@ func (c *Candidate) left(sent time.Time) time.Duration { return c.Period*9/10 - 
 // win waits until the key is absent or has stood still for the period, and takes it over. It returns what
 // it has written, and when it has sent that.
 func (c *Candidate) win(ctx context.Context) (mine record, sent time.Time, err error) {
-	seen, since := client.None, time.Time{}
+	seen := client.None
+	since := time.Time{}
 	for ; ; time.Sleep(c.Period / 8) {
 		now, err := c.Client.MultiGetOption(ctx, []string{c.Key})
 		if err != nil {
 			return mine, sent, err
 		}
 		if !now[0].Equal(seen) {
-			seen, since = now[0], time.Now()
+			seen = now[0]
+			since = time.Now()
 		}
 		if time.Since(since) < c.Period {
 			continue
 		}
-		mine, sent = record{term: parse(seen).term + 1, leader: c.Name}, time.Now()
+		mine = record{term: parse(seen).term + 1, leader: c.Name}
+		sent = time.Now()
 		if before, err := c.Client.TestAndSet(ctx, c.Key, seen, mine.value()); err == nil && before.Equal(seen) {
 			return mine, sent, nil
 		}
@@ -85,7 +88,8 @@ func (c *Candidate) win(ctx context.Context) (mine record, sent time.Time, err e
 // renew counts up until ctx ends or another candidate has taken over, and tells of each renewal that has succeeded.
 func (c *Candidate) renew(ctx context.Context, mine record, renewed func(sent time.Time)) {
 	for time.Sleep(c.Period / 4); ctx.Err() == nil; time.Sleep(c.Period / 4) {
-		next, sent := record{mine.term, mine.leader, mine.counter + 1}, time.Now()
+		next := record{mine.term, mine.leader, mine.counter + 1}
+		sent := time.Now()
 		before, err := c.Client.TestAndSet(ctx, c.Key, mine.value(), next.value())
 		switch found := parse(before); {
 		case err != nil:

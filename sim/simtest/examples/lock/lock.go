@@ -48,7 +48,8 @@ func (l *Lock) Acquire(ctx context.Context) (*Held, error) {
 			return nil, err
 		}
 		if !slices.EqualFunc(now, seen, client.Option.Equal) {
-			seen, since = now, time.Now()
+			seen = now
+			since = time.Now()
 		}
 		token, owner := parse(seen[0])
 		if owner != "" && time.Since(since) < l.period {

@@ -128,13 +128,13 @@ func Binary(t testing.TB) string {
 	return Build(t, Program{})
 }
 
-// Mutant builds a program with the injected bugs of sim/planted. It returns the binary, and the
+// Mutant builds a program with the injected bugs of sim/mutants. It returns the binary, and the
 // environment that activates the named bug in it.
 func Mutant(t testing.TB, p Program, bug string) (binary string, env []string) {
 	t.Helper()
-	p.Patches = "sim/planted"
-	p.Tags = strings.TrimPrefix(p.Tags+",planted", ",")
-	return Build(t, p), []string{"ARAKOON_PLANT=" + bug}
+	p.Patches = "sim/mutants"
+	p.Tags = strings.TrimPrefix(p.Tags+",mutants", ",")
+	return Build(t, p), []string{"ARAKOON_INJECT=" + bug}
 }
 
 // BinaryAt returns the arakoon command, built from an earlier commit. It skips the test if the

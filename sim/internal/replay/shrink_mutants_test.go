@@ -1,4 +1,4 @@
-//go:build planted
+//go:build mutants
 
 package replay
 
@@ -16,8 +16,8 @@ import (
 // planted runs seeds with a planted bug until one fails of one of the checks.
 func planted(t *testing.T, bug string) Recording {
 	t.Helper()
-	core.Unplant()
-	require.NoError(t, core.Plant(bug))
+	core.ClearInjectedBugs()
+	require.NoError(t, core.Inject(bug))
 	for seed := uint64(1); seed <= 3000; seed++ {
 		if r := sim.Run(seed); r.Failure != nil {
 			return Recorded(&r)
@@ -30,7 +30,7 @@ func planted(t *testing.T, bug string) Recording {
 // What is left of a failing run fails of the same check, is far smaller, and, with
 // the same number of runs, is the same.
 func TestShrinkKeepsTheFailure(t *testing.T) {
-	defer core.Unplant()
+	defer core.ClearInjectedBugs()
 	for _, bug := range []string{"vote-before-sync", "promise-not-persisted", "read-without-lease"} {
 		rec := planted(t, bug)
 		s, err := Shrink(rec, Budget{Runs: 150})
@@ -46,7 +46,7 @@ func TestShrinkKeepsTheFailure(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, s, again)
 
-		core.Unplant()
+		core.ClearInjectedBugs()
 		r = s.Replay()
 		require.Nil(t, r.Failure, "without the bug nothing of it fails")
 		_, err = Shrink(s.Recording, Budget{})
@@ -56,7 +56,7 @@ func TestShrinkKeepsTheFailure(t *testing.T) {
 
 // Nothing can be taken away from what is called minimal.
 func TestShrunkIsMinimal(t *testing.T) {
-	defer core.Unplant()
+	defer core.ClearInjectedBugs()
 	s, err := Shrink(planted(t, "vote-before-sync"), Budget{})
 	require.NoError(t, err)
 	require.True(t, s.Minimal)
@@ -70,11 +70,11 @@ func TestShrunkIsMinimal(t *testing.T) {
 
 // Each schedule of a planted bug is what the table names for it: "make mutants" holds the bug
 // to it.
-func TestEachPlantedScheduleIsInTheTable(t *testing.T) {
+func TestEachInjectedScheduleIsInTheTable(t *testing.T) {
 	named := []string{}
-	for _, b := range core.PlantedBugs() {
+	for _, b := range core.InjectableBugs() {
 		if b.Run == "schedule" {
-			named = append(named, "planted-"+b.Name+".schedule")
+			named = append(named, "mutant-"+b.Name+".schedule")
 		}
 	}
 	there := slices.DeleteFunc(schedules(t), func(file string) bool { return readSchedule(t, file).Plant == "" })

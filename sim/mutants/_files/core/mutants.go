@@ -3,7 +3,7 @@ package core
 import "fmt"
 
 // A Bug is a planted one: it weakens a rule, so that checks can be shown to notice.
-// Bugs exist only in a build with the tag "planted".
+// Bugs exist only in a build with the tag "mutants".
 type Bug int
 
 // BugInfo is a line of the table (bugs.go).
@@ -27,7 +27,7 @@ func bug(name, run, checks, leaves string) Bug {
 }
 
 // Plant switches the bug of that name on.
-func Plant(name string) error {
+func Inject(name string) error {
 	for b := range bugs {
 		if bugs[b].Name == name {
 			planted[b] = true
@@ -37,11 +37,11 @@ func Plant(name string) error {
 	return fmt.Errorf("core: no planted bug is called %q", name)
 }
 
-// Unplant switches every planted bug off.
-func Unplant() { clear(planted) }
+// ClearInjectedBugs switches every planted bug off.
+func ClearInjectedBugs() { clear(planted) }
 
-// PlantedBugs lists all planted bugs.
-func PlantedBugs() []BugInfo { return bugs }
+// InjectableBugs lists all planted bugs.
+func InjectableBugs() []BugInfo { return bugs }
 
 // Planted reports whether a bug is switched on.
-func Planted(b Bug) bool { return planted[b] }
+func Injected(b Bug) bool { return planted[b] }

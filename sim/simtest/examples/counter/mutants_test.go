@@ -1,4 +1,4 @@
-//go:build planted
+//go:build mutants
 
 package counter
 
@@ -13,9 +13,9 @@ import (
 )
 
 // With a bug in Arakoon, a master that serves reads without a lease, the history shows a stale read.
-func TestPlanted_StaleReadsAreNotLinearizable(t *testing.T) {
-	require.NoError(t, core.Plant("read-without-lease"))
-	defer core.Unplant()
+func TestInjected_StaleReadsAreNotLinearizable(t *testing.T) {
+	require.NoError(t, core.Inject("read-without-lease"))
+	defer core.ClearInjectedBugs()
 	report := simtest.Fails(t, simtest.Config{Seeds: 500, Linearizable: true}, threeWriters((*Writer).Add))
 	assert.Regexp(t, `not linearizable. These two operations contradict each other:\n.* client \d: .*\n.* client \d: MultiGetOption`, report)
 }

@@ -1,4 +1,4 @@
-//go:build planted
+//go:build mutants
 
 package explore
 
@@ -12,8 +12,8 @@ import (
 
 // Weakened rules are found within small bounds, by the check that is about them, on
 // the shortest path; and the path, written and read, shows them again.
-func TestPlantedBugsHaveShortestPaths(t *testing.T) {
-	defer core.Unplant()
+func TestInjectedBugsHaveShortestPaths(t *testing.T) {
+	defer core.ClearInjectedBugs()
 	for _, c := range []struct {
 		bug, bounds, check string
 		steps              int
@@ -26,8 +26,8 @@ func TestPlantedBugsHaveShortestPaths(t *testing.T) {
 		{"ballots-not-unique", "ballots=2,slow=0,crashes=0,catchup=0,standers=2", "durable", 5},
 		{"ballot-goes-on", "nodes=2,replace=1,slow=0", "boundary", 12},
 	} {
-		core.Unplant()
-		require.NoError(t, core.Plant(c.bug))
+		core.ClearInjectedBugs()
+		require.NoError(t, core.Inject(c.bug))
 		e := walk(t, c.bounds+",spec=0") // the spec sees some of them sooner
 		require.NotNil(t, e.Found(), c.bug)
 		require.Equal(t, c.check, e.Found().Check, "%s: %s", c.bug, e.Found().Text)
@@ -43,7 +43,7 @@ func TestPlantedBugsHaveShortestPaths(t *testing.T) {
 		require.NotNil(t, shown, c.bug)
 		require.Equal(t, c.check, shown.Check)
 
-		core.Unplant()
+		core.ClearInjectedBugs()
 		again, err = New(f.Bounds)
 		require.NoError(t, err)
 		shown, _ = again.Replay(f.Steps) // without the bug most paths can't be taken to their end
@@ -51,11 +51,11 @@ func TestPlantedBugsHaveShortestPaths(t *testing.T) {
 	}
 }
 
-func TestPlantedBugsAtABoundaryAreSeenByTheSpec(t *testing.T) {
-	defer core.Unplant()
+func TestInjectedBugsAtABoundaryAreSeenByTheSpec(t *testing.T) {
+	defer core.ClearInjectedBugs()
 	for _, c := range []struct{ bug, action string }{{"ballot-goes-on", "Switch"}, {"roll-not-written", "Restart"}} {
-		core.Unplant()
-		require.NoError(t, core.Plant(c.bug))
+		core.ClearInjectedBugs()
+		require.NoError(t, core.Inject(c.bug))
 		e := walk(t, "nodes=2,replace=1,values=0,slow=0,spec=2")
 		require.NotNil(t, e.Found(), c.bug)
 		require.Contains(t, e.Found().Text, c.action+" is not enabled", c.bug)
@@ -64,10 +64,10 @@ func TestPlantedBugsAtABoundaryAreSeenByTheSpec(t *testing.T) {
 
 // A core that leaves the spec by one line is caught where no rule of this package is
 // broken: with two ballots nothing is lost yet by cutting the log behind a replaced entry.
-func TestPlantedDivergenceIsSeenByTheSpecAlone(t *testing.T) {
-	defer core.Unplant()
-	core.Unplant()
-	require.NoError(t, core.Plant("held-cut-behind"))
+func TestInjectedDivergenceIsSeenByTheSpecAlone(t *testing.T) {
+	defer core.ClearInjectedBugs()
+	core.ClearInjectedBugs()
+	require.NoError(t, core.Inject("held-cut-behind"))
 	const bounds = "ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2"
 	require.True(t, walk(t, bounds+",spec=0").Exhausted())
 	e := walk(t, bounds)

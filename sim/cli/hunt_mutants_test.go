@@ -1,4 +1,4 @@
-//go:build planted
+//go:build mutants
 
 package cli
 
@@ -21,7 +21,7 @@ func TestHuntFindsAMapRange(t *testing.T) {
 	require.Regexp(t, `^  arakoon-sim replay smoke:\d+ --plant map-range  the full trace$`, lastLine(out))
 }
 
-func TestHuntFindsPlantedBugsInItsWorkers(t *testing.T) {
+func TestHuntFindsInjectedBugsInItsWorkers(t *testing.T) {
 	dir := t.TempDir()
 	code, out, _ := call(t, "hunt", "smoke:1", "--seeds", "200", "--plant", "vote-before-sync", "--out", dir)
 	require.Equal(t, exitSafety, code, out)
@@ -59,8 +59,8 @@ func TestMutantsTakeTheRunOfTheTable(t *testing.T) {
 }
 
 // The last line has all that made the run: a file's own planted bugs go without saying.
-func TestPlantedBugsOfTheUserAreInAFilesReplayLine(t *testing.T) {
-	const own = "../../sim/internal/replay/testdata/planted-key-by-beginning.schedule"
+func TestInjectedBugsOfTheUserAreInAFilesReplayLine(t *testing.T) {
+	const own = "../../sim/internal/replay/testdata/mutant-key-by-beginning.schedule"
 	code, out, _ := call(t, "replay", "--quiet", own)
 	require.Equal(t, exitSafety, code, out)
 	require.Contains(t, lastLine(out), "arakoon-sim replay "+own+"  ")
