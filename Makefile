@@ -1,4 +1,4 @@
-# Run "make" to list the targets. docs/contributing.md explains which one to run after which change.
+# Run "make" to list the targets. docs/internals/contributing.md explains which one to run after which change.
 # Recipes of more than a few lines are scripts in .ci.
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
@@ -80,5 +80,5 @@ release: ## Build binaries, packages and images into bin/release (CHECK=1 also i
 ci: ## Run everything that a change must pass
 	@.ci/run
 
-nightly: ## Run the long tests, which take hours (STATUS=1 records the results in docs/status.md)
+nightly: ## Run the long tests, which take hours (STATUS=1 records the results in docs/internals/test-results.md)
 	@.ci/nightly

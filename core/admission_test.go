@@ -145,7 +145,7 @@ func TestReadmission_ALivingVoterKeepsItsVote(t *testing.T) {
 	twin.down = true
 	c.run(10 * testLease)
 	require.Equal(t, VoteRetired, old.node.Vote(), "two machines would take the vote from each other for ever")
-	c.must(VerbPromote, old.name(), "")
+	c.must(MemberOpPromote, old.name(), "")
 	c.votesAs(old, 5)
 }
 
@@ -237,7 +237,7 @@ func TestReadmission_NotForAnImageOfTheOnlyVoter(t *testing.T) {
 	rollBack := c.image(a)
 	for _, name := range []string{"b", "c"} {
 		c.boot(name, "a b c")
-		c.must(VerbAdd, name, "")
+		c.must(MemberOpAdd, name, "")
 	}
 	a.down = true
 	m := c.elect()
@@ -334,7 +334,7 @@ func TestListed_ANodeVotesOnceAllFilesListIt(t *testing.T) {
 	require.Nil(t, c.elect().node.Membership().Find("d"), "one file doesn't list it")
 	c.restartWith(last, "a b c d")
 	c.votesAs(d, 4)
-	c.must(VerbAdd, "d", "") // of an operator that doesn't know
+	c.must(MemberOpAdd, "d", "") // of an operator that doesn't know
 }
 
 func TestListed_NotAfterAnOrderRemovedIt(t *testing.T) {
@@ -342,11 +342,11 @@ func TestListed_NotAfterAnOrderRemovedIt(t *testing.T) {
 	c.restartWith(c.hosts[0], "a b")
 	b := c.boot("b", "a b")
 	c.votesAs(b, 2)
-	c.must(VerbRemove, "b", "")
+	c.must(MemberOpRemove, "b", "")
 	c.newDisk(b)
 	c.run(8 * testLease)
 	require.Nil(t, c.elect().node.Membership().Find("b"))
-	c.must(VerbAdd, "b", "")
+	c.must(MemberOpAdd, "b", "")
 }
 
 func TestProgress_EndsWithTheSecondUnansweredHeartbeat(t *testing.T) {

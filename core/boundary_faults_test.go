@@ -14,7 +14,7 @@ func (c *cluster) lose(pick func(Message) bool) {
 
 func TestBoundary_ASettingFromBehindItCanBeRead(t *testing.T) {
 	c := founded(t, "a@x b@x c@y")
-	c.must(VerbRemove, "b", "")
+	c.must(MemberOpRemove, "b", "")
 	m := c.elect()
 	c.step(m, Waive{Datacentre: "y", Waived: true, RequestID: 1})
 	c.run(testLease)
@@ -27,7 +27,7 @@ func TestBoundary_ASettingFromBehindItCanBeRead(t *testing.T) {
 func TestBoundary_TheLastNoopsLeaveRoomForAWaiverThatIsStillNeeded(t *testing.T) {
 	c := founded(t, "a@x b@y c@z")
 	c.boot("d", "a d")
-	m := c.untilChosen(orderOf(VerbAdd, "d@w", ""))
+	m := c.untilChosen(orderOf(MemberOpAdd, "d@w", ""))
 	c.lose(func(Message) bool { return m.node.pastUpdates() })
 	c.until("the first no-ops", testLease, m.node.pastUpdates)
 	c.run(testLease / 20)
@@ -61,7 +61,7 @@ func TestAmnesia_VotersFromBehindABoundaryAreAskedToo(t *testing.T) {
 	h := c.followers()[0]
 	rollBack := c.image(h)
 	d := c.boot("d", "a d")
-	c.must(VerbAdd, "d", "")
+	c.must(MemberOpAdd, "d", "")
 	c.run(testLease)
 	d.node.recordAcknowledged(d.node.SeatOf(h.name()), Ballot{Round: 50, Member: 4}, 0)
 	for _, other := range c.hosts[:3] {

@@ -10,7 +10,7 @@ import (
 )
 
 // untilChosen gives an order, and returns the master as soon as it has chosen the change.
-func (c *cluster) untilChosen(o Order) *host {
+func (c *cluster) untilChosen(o MemberRequest) *host {
 	m := c.elect()
 	c.order(o, func() bool {
 		return m.node.changingVoters() || m.node.members.Joining != "" || m.node.kindInFlight(KindMembers)
@@ -21,7 +21,7 @@ func (c *cluster) untilChosen(o Order) *host {
 
 func TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt(t *testing.T) {
 	c := founded(t, "a b c")
-	m := c.untilChosen(orderOf(VerbRemove, c.followers()[0].name(), "")).node
+	m := c.untilChosen(orderOf(MemberOpRemove, c.followers()[0].name(), "")).node
 	last, b := m.members.Instance+m.acceptWindow(KindLocality)-1, m.Ballot()
 	c.until("the last instance of the old voters", testLease, func() bool {
 		if m.Commit() < last {
@@ -39,7 +39,7 @@ func TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt(t *testing.T) {
 // Messages and syncs take a millisecond each.
 func TestBoundary_NoTimerIsInTheGap(t *testing.T) {
 	for _, founders := range []string{"a", "a b c", "a@x b@x c@y"} {
-		for _, verb := range []Verb{VerbAdd, VerbReplace} {
+		for _, verb := range []MemberOp{MemberOpAdd, MemberOpReplace} {
 			c := founded(t, founders)
 			c.boot("d", "a d")
 			c.untilChosen(orderOf(verb, "d@z", c.elect().name()))
@@ -54,7 +54,7 @@ func TestBoundary_APendingChangeOutlastsRestartAndSnapshot(t *testing.T) {
 	c := founded(t, "a b c")
 	f := c.followers()[0]
 	f.down = true
-	m := c.untilChosen(orderOf(VerbRemove, f.name(), ""))
+	m := c.untilChosen(orderOf(MemberOpRemove, f.name(), ""))
 	boundary := m.node.boundary()
 	c.sync1(m)
 	c.start(m)
@@ -69,7 +69,7 @@ func TestBoundary_ADatacentreThatIsLostOnTheWayCanBeWaived(t *testing.T) {
 		c := founded(t, "a@x b@y c@z")
 		f := c.followers()[0]
 		c.boot("d", "a d")
-		m := c.untilChosen(orderOf(VerbAdd, "d@w", ""))
+		m := c.untilChosen(orderOf(MemberOpAdd, "d@w", ""))
 		c.run(time.Duration(delay) * time.Millisecond)
 		f.down = true
 		c.run(testLease / 4)
@@ -83,9 +83,9 @@ func TestSleeper_LearnsFromStrangersInAnswerToItsOwnQuestion(t *testing.T) {
 	a := c.hosts[0]
 	a.down = true
 	d, e := c.boot("d", "b d"), c.boot("e", "c e")
-	c.must(VerbReplace, "d", "b")
+	c.must(MemberOpReplace, "d", "b")
 	c.crash(1)
-	c.must(VerbReplace, "e", "c")
+	c.must(MemberOpReplace, "e", "c")
 	c.crash(2)
 	e.down = true
 	c.run(2 * testLease)
@@ -152,7 +152,7 @@ func randomChanges(t *testing.T, r *rand.Rand) {
 		return []time.Duration{time.Millisecond << r.IntN(6), time.Millisecond << r.IntN(12)}[:1+r.IntN(5)/4]
 	}
 	for range 15 {
-		c.order(orderOf(Verb(1+r.IntN(5)), anyHost().name(), anyHost().name()), func() bool {
+		c.order(orderOf(MemberOp(1+r.IntN(5)), anyHost().name(), anyHost().name()), func() bool {
 			if h := anyHost(); r.IntN(3000) == 0 || h.node.changingVoters() && r.IntN(100) == 0 {
 				c.start(h)
 			}
@@ -191,7 +191,7 @@ func TestBoundary_NoCampaignWithACommitIndexBeforeTheEpoch(t *testing.T) {
 func TestBoundary_TheWindowBehindAChangeNeedsEveryDatacentre(t *testing.T) {
 	c := founded(t, "a@x b@y c@z")
 	f := c.followers()[0]
-	m := c.untilChosen(orderOf(VerbRemove, f.name(), "")).node
+	m := c.untilChosen(orderOf(MemberOpRemove, f.name(), "")).node
 	f.down = true
 	c.run(testLease / 2)
 	require.Equal(t, m.members.Instance, m.Commit())

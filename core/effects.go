@@ -54,7 +54,7 @@ type (
 	Freeze struct{}
 	// ChangeMembers is an operator's order about members; its Outcome comes in the same Step.
 	ChangeMembers struct {
-		Order     Order
+		Request   MemberRequest
 		RequestID RequestID
 	}
 	// Meet gives a seat to a node that neither file nor log has named, and that speaks to this one.

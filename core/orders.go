@@ -13,24 +13,24 @@ import (
 // Order is what an operator wants of the membership. It outlasts the master that takes it, so it
 // is answered at once, and repeated to whichever node leads for as long as its Outcome has ReasonPending.
 // Done means that the new voters have chosen an entry: a node that left may be switched off.
-type Order struct {
-	Verb Verb
+type MemberRequest struct {
+	Op   MemberOp
 	Node Member // its name; for a node that is no member yet also datacentre, witness and address
-	Old  string // the voter that VerbReplace lets go
+	Old  string // the voter that MemberOpReplace lets go
 	// Repeated says that an earlier try may have been taken: what is so already is done, not refused.
 	Repeated bool
 }
 
 // Verb says what an Order does.
-type Verb uint8
+type MemberOp uint8
 
 // The verbs.
 const (
-	VerbAdd        Verb = 1 + iota // a learner that gets a vote once it is ready
-	VerbAddLearner                 // a learner that stays one
-	VerbPromote                    // a vote for a learner, or for a disk that was replaced and is back
-	VerbReplace                    // as VerbAdd, and Old leaves by the same change
-	VerbRemove                     // a voter or a learner
+	MemberOpAdd        MemberOp = 1 + iota // a learner that gets a vote once it is ready
+	MemberOpAddLearner                     // a learner that stays one
+	MemberOpPromote                        // a vote for a learner, or for a disk that was replaced and is back
+	MemberOpReplace                        // as MemberOpAdd, and Old leaves by the same change
+	MemberOpRemove                         // a voter or a learner
 )
 
 // poll is a round of heartbeats that began after an order came. An older answer would count a
@@ -54,18 +54,18 @@ func refused(format string, args ...any) Outcome {
 func pending(reason string) Outcome { return Outcome{Reason: ReasonPending, Text: reason} }
 
 func (n *Node) onChangeMembers(in ChangeMembers) {
-	n.answerOperator(in.RequestID, n.advanceOrder(in.Order))
+	n.answerOperator(in.RequestID, n.advanceOrder(in.Request))
 }
 
 // advanceOrder takes the next step towards an order. Only a master that serves answers for the membership:
 // it has the newest, and its barrier is an entry that these voters have chosen.
-func (n *Node) advanceOrder(o Order) Outcome {
+func (n *Node) advanceOrder(o MemberRequest) Outcome {
 	switch awaited := n.Awaited(); {
 	case n.proposer.role != RoleMaster:
 		return notMaster
 	case !n.membersMayChange():
 		return refusedFor(n.reasonOldVersion())
-	case !o.Node.wellFormed() || o.Verb < VerbAdd || o.Verb > VerbRemove || len(o.Old) > MaxNameBytes:
+	case !o.Node.wellFormed() || o.Op < MemberOpAdd || o.Op > MemberOpRemove || len(o.Old) > MaxNameBytes:
 		return refused("an order needs a verb and a name of at most %d bytes; an address has at most %d, a datacentre %d: see arakoon member --help",
 			MaxNameBytes, MaxAddressBytes, MaxDatacentreBytes)
 	case len(awaited) > 0 && o.Repeated:
@@ -76,7 +76,7 @@ func (n *Node) advanceOrder(o Order) Outcome {
 		return pending("a change is being written to the log")
 	case n.now >= n.LeaseEnd():
 		return pending("the master doesn't serve yet")
-	case o.Verb == VerbRemove:
+	case o.Op == MemberOpRemove:
 		return n.remove(o)
 	case n.members.Voter(o.Node.Name) != nil:
 		return n.addExistingVoter(o)
@@ -99,7 +99,7 @@ func (n *Node) refusedOneAtATime() Outcome {
 	return refused("one change at a time: %s is still to get its vote. Wait for it (arakoon member ls), or give up with arakoon member remove %[1]s", n.members.Joining)
 }
 
-func (n *Node) remove(o Order) Outcome {
+func (n *Node) remove(o MemberRequest) Outcome {
 	name := o.Node.Name
 	m := n.members.retiring(removedName(name), true)
 	switch {
@@ -117,20 +117,20 @@ func (n *Node) remove(o Order) Outcome {
 }
 
 // addExistingVoter answers an order to add a node that is among the voters.
-func (n *Node) addExistingVoter(o Order) Outcome {
+func (n *Node) addExistingVoter(o MemberRequest) Outcome {
 	name, seat := o.Node.Name, n.SeatOf(o.Node.Name)
 	answers := n.answering(n.now.Add(-n.cfg.LeasePeriod), 0).Has(seat)
 	claimed := !answers && n.hasApplicant(seat)
 	disk := n.learner.peers[seat].applicant.disk
-	replaced := o.Verb == VerbReplace && o.Repeated && n.members.Voter(o.Old) == nil
-	o.Repeated = o.Repeated || o.Verb == VerbAdd && n.listedLater(name) // the files may have been faster
-	wantsVote := o.Verb == VerbPromote || o.Verb == VerbAdd || replaced
+	replaced := o.Op == MemberOpReplace && o.Repeated && n.members.Voter(o.Old) == nil
+	o.Repeated = o.Repeated || o.Op == MemberOpAdd && n.listedLater(name) // the files may have been faster
+	wantsVote := o.Op == MemberOpPromote || o.Op == MemberOpAdd || replaced
 	switch {
 	case wantsVote && claimed && slices.Contains(n.members.Retired, disk):
 		return n.proposeOrder(n.members.retiring(disk, false))
 	case wantsVote && claimed:
 		return n.pendingVote(name)
-	case !o.Repeated || o.Verb == VerbAddLearner || o.Verb == VerbReplace && n.members.Voter(o.Old) != nil:
+	case !o.Repeated || o.Op == MemberOpAddLearner || o.Op == MemberOpReplace && n.members.Voter(o.Old) != nil:
 		return refused("%s is a voter already (arakoon member ls). Another machine or disk gets its vote by starting under that name, once the old one is off", name)
 	case !answers:
 		return pending(name + " is a voter now, and has not answered yet")
@@ -140,26 +140,26 @@ func (n *Node) addExistingVoter(o Order) Outcome {
 }
 
 // addLearner makes a learner of a node that is no voter, and notes that it is to get a vote, if so.
-func (n *Node) addLearner(o Order) Outcome {
+func (n *Node) addLearner(o MemberRequest) Outcome {
 	m := n.members.Membership
 	name := o.Node.Name
-	if o.Verb != VerbReplace {
+	if o.Op != MemberOpReplace {
 		o.Old = ""
 	}
 	switch known := m.Find(name) != nil; {
-	case o.Verb == VerbAddLearner && known && o.Repeated:
+	case o.Op == MemberOpAddLearner && known && o.Repeated:
 		return done
-	case o.Verb == VerbAddLearner && known:
+	case o.Op == MemberOpAddLearner && known:
 		return refused("%s is a learner already: arakoon member promote %[1]s gives it a vote", name)
 	case m.Joining == name && m.Replaces == o.Old:
 		return n.pendingVote(name)
-	case o.Verb == VerbAdd && m.Replaces == "" && n.listedLater(name) && n.listedLater(m.Joining): // the files add both in turn
+	case o.Op == MemberOpAdd && m.Replaces == "" && n.listedLater(name) && n.listedLater(m.Joining): // the files add both in turn
 		return n.pendingVote(m.Joining)
 	case m.Joining != "":
 		return n.refusedOneAtATime()
-	case o.Verb == VerbReplace && m.Voter(o.Old) == nil:
+	case o.Op == MemberOpReplace && m.Voter(o.Old) == nil:
 		return refused("%s is no voter: arakoon member ls lists them", o.Old)
-	case o.Verb == VerbPromote && !known && o.Node.Address == "" && n.SeatOf(name) == NoSeat:
+	case o.Op == MemberOpPromote && !known && o.Node.Address == "" && n.SeatOf(name) == NoSeat:
 		return refused("%s is no member: arakoon member add %[1]s makes it one", name)
 	case !known:
 		m.Learners = withMember(m.Learners, Member{Name: name, Datacentre: o.Node.Datacentre, Witness: o.Node.Witness, Address: o.Node.Address})
@@ -167,7 +167,7 @@ func (n *Node) addLearner(o Order) Outcome {
 	if reason := m.whyCannotAdd(*m.Find(name), o.Old); reason != "" {
 		return refusedFor(reason)
 	}
-	if o.Verb == VerbAddLearner {
+	if o.Op == MemberOpAddLearner {
 		return n.proposeOrder(m)
 	}
 	m.Joining = name
@@ -206,7 +206,7 @@ func (n *Node) proposeOrder(m Membership) Outcome {
 
 // proposeOrderIfViable proposes m if the cluster can go on after change c, with the voters that answer
 // within half a lease period from now.
-func (n *Node) proposeOrderIfViable(o Order, m Membership, c Change) Outcome {
+func (n *Node) proposeOrderIfViable(o MemberRequest, m Membership, c Change) Outcome {
 	if reason := n.whyUnviable(c, n.identity.voters); reason != "" {
 		return refusedFor(reason)
 	}
@@ -301,7 +301,7 @@ func (n *Node) mayLead(v Member) bool {
 
 // Arakoon's scripts add a node by writing it into every file and restarting the nodes. A master takes
 // that for an order to add it, once the node has caught up and all voters, and the node itself, have
-// said that their files list the same voters as the master's. From there on it is as after VerbAdd.
+// said that their files list the same voters as the master's. From there on it is as after MemberOpAdd.
 
 // heardFile is the list of voters in a peer's file, as its voterHash.
 type heardFile struct {

@@ -42,7 +42,7 @@ type StateMachine interface {
 	// there was none.
 	Setting() []byte
 	// Duties returns what a master does for the state by its own clock; always the same.
-	Duties() Duties
+	LeaderTasks() LeaderTasks
 
 	// Full says that there is no room in memory before the running checkpoint has come
 	// further: apply waits, and a master admits nothing more. Not during Apply.
@@ -100,7 +100,7 @@ type StateMachine interface {
 // Duties is the part of a state machine that depends on time. Apply never does: the master decides, and says
 // so in updates of its own. All methods belong to the owner of the Replica, and may be called during Apply
 // unless they say otherwise.
-type Duties interface {
+type LeaderTasks interface {
 	// Observe takes in what has been applied or adopted since the last call. Not during Apply.
 	Observe(now Time)
 	// Lead says that this node has just got the read lease, and has observed its barrier. The other methods
@@ -108,15 +108,15 @@ type Duties interface {
 	Lead(now Time, b Ballot)
 	// Due is when Updates has something to do; Never: not before the next Observe or Answer.
 	Due() Time
-	// Updates returns a batch of at most MaxDutyBytes to propose. It may be lost, or chosen under a later master.
+	// Updates returns a batch of at most MaxLeaderTaskBytes to propose. It may be lost, or chosen under a later master.
 	// It is empty after a slice of work that has led to none.
 	Updates(now Time) [][]byte
 	// Answer answers a host's question. One that is not ready is put again after each Observe.
 	Answer(now Time, question any) (answer any, ready bool)
 }
 
-// MaxDutyBytes bounds a batch of a master's own updates.
-const MaxDutyBytes = 96 << 10
+// MaxLeaderTaskBytes bounds a batch of a master's own updates.
+const MaxLeaderTaskBytes = 96 << 10
 
 // ReleaseResult lets go of what a result of Apply may hold in the state machine. The code that
 // has used or drops one calls it, once.

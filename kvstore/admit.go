@@ -49,7 +49,7 @@ func grows(u command.Update) bool {
 		return slices.ContainsFunc(u.Updates, grows)
 	case command.UpdateAs:
 		return grows(u.Update)
-	case command.Revised:
+	case command.MVCCUpdate:
 		request, err := mvcc.Decode(u.Request)
 		return err == nil && mvcc.Grows(request)
 	default:

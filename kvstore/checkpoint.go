@@ -150,7 +150,7 @@ func (s *Store) beginCheckpoint(log bool) {
 		state := tree.Meta{Applied: imm.applied, State: m.encode(), Extra: imm.policy.Encode()}
 		o.running = &checkpoint{tree: imm.beginCheckpoint(o.file.tree, state), immutable: imm}
 	case o.file.tree.Stats().Upkeep:
-		o.running = &checkpoint{tree: o.file.tree.BeginUpkeep()}
+		o.running = &checkpoint{tree: o.file.tree.BeginMaintenance()}
 	}
 }
 

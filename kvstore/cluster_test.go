@@ -20,7 +20,7 @@ type testCluster struct {
 	now     core.Time
 	nodes   []*testNode
 	mail    []core.Envelope
-	answers map[any]replica.Answer
+	answers map[any]replica.Response
 }
 
 type testNode struct {
@@ -37,7 +37,7 @@ const (
 )
 
 func newTestCluster(t *testing.T, size int, speaks byte, o Options) *testCluster {
-	c := &testCluster{t: t, now: 1, answers: map[any]replica.Answer{}}
+	c := &testCluster{t: t, now: 1, answers: map[any]replica.Response{}}
 	var seats []core.SeatConfig
 	for k := range size {
 		seats = append(seats, core.SeatConfig{Name: fmt.Sprintf("n%d", k)})
@@ -84,7 +84,7 @@ func (c *testCluster) flush(n *testNode) bool {
 	if !n.cutOff {
 		c.mail = append(c.mail, out.Send...)
 	}
-	for _, a := range out.Answers {
+	for _, a := range out.Responses {
 		c.answers[a.Tag] = a
 	}
 	for _, j := range out.Jobs {
@@ -120,13 +120,13 @@ func (c *testCluster) master() (master *testNode) {
 	return master
 }
 
-func (c *testCluster) await(tag any) replica.Answer {
+func (c *testCluster) await(tag any) replica.Response {
 	c.until("an answer", func() bool { _, done := c.answers[tag]; return done })
 	return c.answers[tag]
 }
 
 // submit returns what the master answers to an update.
-func (c *testCluster) submit(u command.Update) replica.Answer {
+func (c *testCluster) submit(u command.Update) replica.Response {
 	tag := new(int)
 	c.master().Submit(replica.Request{Update: command.Encode(u), Tag: tag})
 	return c.await(tag)

@@ -74,7 +74,7 @@
 //
 // Once the feature "revisions" is enabled there is a second map, made like the first, whose tree is the
 // file's second. Package mvcc keeps all that etcd's clients see in it. Freezes, checkpoints, snapshots
-// and content digests cover both maps. A command.Revised is executed on it, [View.Revised] reads it, and
+// and content digests cover both maps. A command.MVCCUpdate is executed on it, [View.MVCC] reads it, and
 // package lessor ends its leases and compacts it. While the feature is off, no byte differs from those of a
 // build without it.
 //

@@ -25,7 +25,7 @@ func newRevisedCluster(t *testing.T, r lessor.Retention) *testCluster {
 func (c *testCluster) revise(request mvcc.Request) mvcc.Result {
 	a := c.submit(envelope(request))
 	require.NoError(c.t, a.Err)
-	r, err := RevisedResultOf(a.Result)
+	r, err := MVCCResultOf(a.Result)
 	require.NoError(c.t, err)
 	require.NoError(c.t, r.Err())
 	return r
@@ -53,7 +53,7 @@ func (c *testCluster) counters() mvcc.Counters {
 	}
 	v := view(newest)
 	defer v.Release()
-	counters, err := mvcc.ReadCounters(v.Revised())
+	counters, err := mvcc.ReadCounters(v.MVCC())
 	require.NoError(c.t, err)
 	return counters
 }
@@ -238,7 +238,7 @@ func (h *holder) check(c *testCluster, id int64, run string) {
 	for _, n := range c.nodes {
 		if c.now < h.promised && n.Reads().Leased(c.clock) && !n.paused {
 			v := view(n.store)
-			l, _ := mvcc.ReadLease(v.Revised(), id)
+			l, _ := mvcc.ReadLease(v.MVCC(), id)
 			v.Release()
 			if l.Serial != h.serial {
 				c.t.Fatalf("%s: lease %d has ended %v before its time", run, id, h.promised.Sub(c.now))
@@ -247,7 +247,7 @@ func (h *holder) check(c *testCluster, id int64, run string) {
 	}
 }
 
-func (h *holder) hear(a replica.Answer) {
+func (h *holder) hear(a replica.Response) {
 	switch r := a.Result.(type) {
 	case lessor.LeaseStatus:
 		h.serial, h.promised = r.Lease.Serial, h.sentAt.Add(r.Remaining)

@@ -25,7 +25,7 @@ type pastView struct {
 
 func (p pastView) check(t rapid.TB) {
 	got := p.view.Query(command.RangeEntries{First: command.Open(), Last: command.Open(), Max: -1})
-	if !got.Equal(command.Answer{Entries: p.content}) {
+	if !got.Equal(command.QueryResult{Entries: p.content}) {
 		t.Fatalf("view of instance %d: %v, want %q", p.view.Applied(), got, p.content)
 	}
 	if err := p.view.Check(); err != nil {

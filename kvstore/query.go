@@ -12,14 +12,14 @@ import (
 // Query evaluates a query. Lists come in reading order (package command). What
 // can't be read for a damaged page is refused as a whole, and so is what the
 // view's policy denies to the caller.
-func (v *View) Query(q command.Query) command.Answer {
+func (v *View) Query(q command.Query) command.QueryResult {
 	return v.QueryWithin(q, func(int) bool { return true })
 }
 
 // QueryWithin is Query for a caller that limits the memory of answers. It calls reserve with a
 // size before it reads a value and for each item of a list, and with Passing after each LongWalk
 // entries that it skips. If reserve returns false the query stops, and the answer is incomplete.
-func (v *View) QueryWithin(q command.Query, reserve func(bytes int) bool) command.Answer {
+func (v *View) QueryWithin(q command.Query, reserve func(bytes int) bool) command.QueryResult {
 	caller, q := command.QueryCaller(q)
 	if err := v.policy.CheckQuery(caller, q); err != nil {
 		denied := policyOutcome(err)
@@ -34,7 +34,7 @@ func (v *View) QueryWithin(q command.Query, reserve func(bytes int) bool) comman
 
 // QueryInMemory is Query for a caller that must not wait, nor work for long. It answers Get and Exists if
 // they are allowed, read nothing from disk, and have a value of at most maxBytes. Otherwise ok is false.
-func (v *View) QueryInMemory(q command.Query, maxBytes int) (a command.Answer, ok bool) {
+func (v *View) QueryInMemory(q command.Query, maxBytes int) (a command.QueryResult, ok bool) {
 	caller, q := command.QueryCaller(q)
 	if v.policy.CheckQuery(caller, q) != nil {
 		return a, false
@@ -49,23 +49,23 @@ func (v *View) QueryInMemory(q command.Query, maxBytes int) (a command.Answer, o
 		return a, err == nil && len(a.Value) <= maxBytes
 	case command.Exists:
 		_, found, err := v.memtable.findWith((*tree.Root).FindCached, v.base, q.Key)
-		return command.Answer{Found: found}, err == nil
+		return command.QueryResult{Found: found}, err == nil
 	default:
 		return a, false
 	}
 }
 
-func (v *View) query(caller string, q command.Query, reserve func(int) bool) (command.Answer, error) {
+func (v *View) query(caller string, q command.Query, reserve func(int) bool) (command.QueryResult, error) {
 	switch q := q.(type) {
 	case command.Get:
 		o, more, err := v.option(q.Key, reserve)
 		if more && !o.Some {
 			return command.Refused(command.CodeNotFound, command.NotFoundText), err
 		}
-		return command.Answer{Value: o.Bytes}, err
+		return command.QueryResult{Value: o.Bytes}, err
 	case command.Exists:
 		found, err := v.Exists(q.Key)
-		return command.Answer{Found: found}, err
+		return command.QueryResult{Found: found}, err
 	case command.Assert:
 		holds, err := v.satisfies(q)
 		return assertion(holds, q.Key), err
@@ -87,23 +87,23 @@ func (v *View) query(caller string, q command.Query, reserve func(int) bool) (co
 		return v.keys(first, last, q.Max, reserve)
 	case command.KeyCount:
 		count, err := v.keyCount(reserve)
-		return command.Answer{Count: int64(count)}, err
+		return command.QueryResult{Count: int64(count)}, err
 	case command.ListUsers:
 		users := command.EncodeUsers(v.policy.Users(caller))
 		reserve(len(users))
-		return command.Answer{Value: users}, nil
+		return command.QueryResult{Value: users}, nil
 	case command.ListFeatures:
-		return command.Answer{Keys: v.features()}, nil
+		return command.QueryResult{Keys: v.features()}, nil
 	default:
 		panic(fmt.Sprintf("kvstore: unknown query %T", q))
 	}
 }
 
-func assertion(holds bool, key string) command.Answer {
+func assertion(holds bool, key string) command.QueryResult {
 	if !holds {
 		return command.Refused(command.CodeAssertionFailed, key)
 	}
-	return command.Answer{}
+	return command.QueryResult{}
 }
 
 // satisfies reports whether the assertion holds. It reads the stored value only if the lengths
@@ -186,7 +186,7 @@ func (v *View) options(keys []string, reserve func(int) bool) (options []command
 }
 
 // multiGet names the last absent key, if there is one.
-func (v *View) multiGet(keys []string, reserve func(int) bool) (command.Answer, error) {
+func (v *View) multiGet(keys []string, reserve func(int) bool) (command.QueryResult, error) {
 	options, missing, err := v.options(keys, reserve)
 	if missing >= 0 {
 		return command.Refused(command.CodeNotFound, keys[missing]), err
@@ -195,18 +195,18 @@ func (v *View) multiGet(keys []string, reserve func(int) bool) (command.Answer, 
 	for i := range options {
 		values[i] = options[i].Bytes
 	}
-	return command.Answer{Values: values}, err
+	return command.QueryResult{Values: values}, err
 }
 
-func (v *View) multiGetOption(keys []string, reserve func(int) bool) (command.Answer, error) {
+func (v *View) multiGetOption(keys []string, reserve func(int) bool) (command.QueryResult, error) {
 	options, _, err := v.options(keys, reserve)
-	return command.Answer{Options: options}, err
+	return command.QueryResult{Options: options}, err
 }
 
-func (v *View) keys(first, last command.Bound, limit int32, reserve func(int) bool) (command.Answer, error) {
+func (v *View) keys(first, last command.Bound, limit int32, reserve func(int) bool) (command.QueryResult, error) {
 	var keys []string
 	err := v.countFailure(ascendKeys(v.memtable, v.base, first, last, int(limit), reserve, func(key string) { keys = appendItem(keys, key, limit) }))
-	return command.Answer{Keys: keys}, err
+	return command.QueryResult{Keys: keys}, err
 }
 
 // A list that has shortList items gets room for its limit at once, up to longList: most lists are either
@@ -227,7 +227,7 @@ func appendItem[T any](list []T, item T, limit int32) []T {
 // walk is ascend or descend.
 type walk func(l *memtable, b *base, from, to command.Bound, limit int, r visitor) error
 
-func (v *View) entries(w walk, from, to command.Bound, limit int32, reserve func(int) bool) (command.Answer, error) {
+func (v *View) entries(w walk, from, to command.Bound, limit int32, reserve func(int) bool) (command.QueryResult, error) {
 	var entries []command.Entry
 	var large deferredValues
 	more := true
@@ -242,5 +242,5 @@ func (v *View) entries(w walk, from, to command.Bound, limit int32, reserve func
 	if err == nil && more {
 		err = large.read(func(i int, value []byte) { entries[i].Value = value })
 	}
-	return command.Answer{Entries: entries}, v.countFailure(err)
+	return command.QueryResult{Entries: entries}, v.countFailure(err)
 }

@@ -31,29 +31,29 @@ func testQueries_AsRecorded(t *testing.T, create func(Options) *Store) {
 	}
 	in, ex, open := command.Including, command.Excluding, command.Open()
 	all := append(append([]string{"", "bin\x00\xff"}, p(0, 9)...), "s2", "s3", "x2")
-	found := func(o ...command.Option) command.Answer { return command.Answer{Options: o} }
-	keys := func(keys ...string) command.Answer { return command.Answer{Keys: keys} }
+	found := func(o ...command.Option) command.QueryResult { return command.QueryResult{Options: o} }
+	keys := func(keys ...string) command.QueryResult { return command.QueryResult{Keys: keys} }
 	refused := command.Refused
 	steps := []struct {
 		query command.Query
-		want  command.Answer
+		want  command.QueryResult
 	}{
-		{command.Exists{Key: "nokey"}, command.Answer{}},
-		{command.Exists{Key: ""}, command.Answer{Found: true}},
+		{command.Exists{Key: "nokey"}, command.QueryResult{}},
+		{command.Exists{Key: ""}, command.QueryResult{Found: true}},
 		{command.Get{Key: "nokey"}, refused(command.CodeNotFound, "Not_found")},
-		{command.Get{Key: ""}, command.Answer{Value: []byte("emptykey")}},
-		{command.Get{Key: "bin\x00\xff"}, command.Answer{Value: []byte("\x00\x01\xfe\xff")}},
-		{command.Assert{Key: "s2", Value: some("22")}, command.Answer{}},
+		{command.Get{Key: ""}, command.QueryResult{Value: []byte("emptykey")}},
+		{command.Get{Key: "bin\x00\xff"}, command.QueryResult{Value: []byte("\x00\x01\xfe\xff")}},
+		{command.Assert{Key: "s2", Value: some("22")}, command.QueryResult{}},
 		{command.Assert{Key: "s2", Value: some("other")}, refused(command.CodeAssertionFailed, "s2")},
 		{command.Assert{Key: "s2"}, refused(command.CodeAssertionFailed, "s2")},
-		{command.Assert{Key: "nokey"}, command.Answer{}},
-		{command.AssertExists{Key: "s2"}, command.Answer{}},
+		{command.Assert{Key: "nokey"}, command.QueryResult{}},
+		{command.AssertExists{Key: "s2"}, command.QueryResult{}},
 		{command.AssertExists{Key: "nokey"}, refused(command.CodeAssertionFailed, "nokey")},
-		{command.MultiGet{Keys: []string{"s2", "s3", "s2"}}, command.Answer{Values: [][]byte{[]byte("22"), []byte("33"), []byte("22")}}},
+		{command.MultiGet{Keys: []string{"s2", "s3", "s2"}}, command.QueryResult{Values: [][]byte{[]byte("22"), []byte("33"), []byte("22")}}},
 		{command.MultiGet{Keys: []string{"s2", "absent1", "absent2", "s3"}}, refused(command.CodeNotFound, "absent2")},
-		{command.MultiGet{}, command.Answer{}},
+		{command.MultiGet{}, command.QueryResult{}},
 		{command.MultiGetOption{Keys: []string{"s2", "nokey", "s3"}}, found(some("22"), command.None, some("33"))},
-		{command.MultiGetOption{}, command.Answer{}},
+		{command.MultiGetOption{}, command.QueryResult{}},
 		{command.PrefixKeys{Prefix: "p/", Max: -1}, keys(p(0, 9)...)},
 		{command.PrefixKeys{Prefix: "p/", Max: 3}, keys(p(0, 2)...)},
 		{command.PrefixKeys{Prefix: "p/", Max: 0}, keys()},
@@ -74,7 +74,7 @@ func testQueries_AsRecorded(t *testing.T, create func(Options) *Store) {
 		{command.Range{First: in("p/002"), Last: in("p/002"), Max: -1}, keys("p/002")},
 		{command.Range{First: in("p/002"), Last: ex("p/002"), Max: -1}, keys()},
 		{command.Range{First: ex("p/0025"), Last: ex("p/0035"), Max: -1}, keys("p/003")},
-		{command.KeyCount{}, command.Answer{Count: 15}},
+		{command.KeyCount{}, command.QueryResult{Count: 15}},
 	}
 	for _, step := range steps {
 		got := b.view().Query(step.query)
@@ -93,7 +93,7 @@ func testQueries_AsRecorded(t *testing.T, create func(Options) *Store) {
 
 func requireEntries(t *testing.T, b *machine, q command.Query, want ...string) {
 	t.Helper()
-	for _, a := range []command.Answer{b.view().Query(q), b.twin.Query(q)} {
+	for _, a := range []command.QueryResult{b.view().Query(q), b.twin.Query(q)} {
 		var got []string
 		for _, e := range a.Entries {
 			got = append(got, e.Key+"="+string(e.Value))

@@ -120,13 +120,13 @@ func (r *mapReader) countOver(m *memtable, from, to string, countBelow func(from
 type revisedSpace struct {
 	mapReader
 	mutable mutableMemtable
-	keeper  *lessor.Keeper
+	keeper  *lessor.Lessor
 	used    bool // by the instance that is being applied; only then it has a base
 
 	resultBytes int // of the large results of that instance
 }
 
-func newRevisedSpace(k *lessor.Keeper) *revisedSpace {
+func newRevisedSpace(k *lessor.Lessor) *revisedSpace {
 	s := &revisedSpace{mutable: newMutableMemtable(nil), keeper: k}
 	s.memtable = &s.mutable.memtable
 	s.knownEmpty = &s.mutable.knownEmpty

@@ -27,24 +27,24 @@ const (
 const ballotKey = "\x00ballot"
 
 // Revised returns the revised key space, or nil while the feature is off. Each call gives a new Reader,
-// for one goroutine, which is valid while the view is retained. It checks no roles: see CheckRevised.
-func (v *View) Revised() mvcc.Reader {
+// for one goroutine, which is valid while the view is retained. It checks no roles: see CheckMVCC.
+func (v *View) MVCC() mvcc.Reader {
 	if v.revised == nil {
 		return nil
 	}
 	return &mapReader{memtable: v.revised, base: v.base.second(), failedReads: v.failedReads}
 }
 
-// CheckRevised returns nil if the view's policy allows a request to a user. Otherwise it returns a
+// CheckMVCC returns nil if the view's policy allows a request to a user. Otherwise it returns a
 // *command.Error: ErrRevisionsOff, or one with CodeDenied. Updates are checked again when they are applied.
-func (v *View) CheckRevised(user string, request mvcc.Request) error {
+func (v *View) CheckMVCC(user string, request mvcc.Request) error {
 	if v.revised == nil {
 		return ErrRevisionsOff
 	}
 	if v.policy.Open() {
 		return nil
 	}
-	r := v.Revised()
+	r := v.MVCC()
 	if err := checkFootprint(v.policy, user, mvcc.FootprintOf(r, request)); r.Err() == nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (v *View) CheckRevised(user string, request mvcc.Request) error {
 func (v *View) CheckLeases(user string, request mvcc.Request) (denial error) {
 	ids := mvcc.LeasesUsed(request)
 	for i := 0; v.revised != nil && i < len(ids) && denial == nil; i++ {
-		mvcc.EachKeyOfLease(v.Revised(), ids[i], func(key string) bool {
+		mvcc.EachKeyOfLease(v.MVCC(), ids[i], func(key string) bool {
 			denial = v.policy.Require(user, command.Grant{Role: command.RoleWrite, Prefix: key})
 			return denial != nil
 		})
@@ -73,10 +73,10 @@ func (v *View) features() []string {
 	return []string{command.FeatureRevisions}
 }
 
-// RevisedResultOf returns what Apply has given for a command.Revised. The error is a *command.Error; the
+// MVCCResultOf returns what Apply has given for a command.MVCCUpdate. The error is a *command.Error; the
 // key space's own refusals are in the result. With CodeUnknownFailure the update was executed, with any other
 // code nothing happened: CodeDenied, CodeNotSupported (the feature is off), CodeMaxConnections (try again).
-func RevisedResultOf(result any) (mvcc.Result, error) {
+func MVCCResultOf(result any) (mvcc.Result, error) {
 	if r, executed := result.(mvcc.Result); executed {
 		return r, nil
 	}
@@ -95,12 +95,12 @@ func summaryOf(r *mvcc.Result) command.Result {
 	return summary
 }
 
-// Duties implements core.StateMachine; it is a *lessor.Keeper.
-func (s *Store) Duties() core.Duties { return s.keeper }
+// Duties implements core.StateMachine; it is a *lessor.Lessor.
+func (s *Store) LeaderTasks() core.LeaderTasks { return s.keeper }
 
 // admitFeatureUpdate keeps clients from speaking for the master, or for its clock.
 func admitFeatureUpdate(u command.FeatureUpdate) error {
-	envelope, isRevised := u.(command.Revised)
+	envelope, isRevised := u.(command.MVCCUpdate)
 	if !isRevised {
 		return command.CheckFeature(u.(command.EnableFeature).Name)
 	}
@@ -124,7 +124,7 @@ func admitFeatureUpdate(u command.FeatureUpdate) error {
 
 // executeFeatureUpdate executes an update if the policy allows it to the caller.
 func (s *Store) executeFeatureUpdate(caller string, u command.FeatureUpdate) outcome {
-	if envelope, isRevised := u.(command.Revised); isRevised {
+	if envelope, isRevised := u.(command.MVCCUpdate); isRevised {
 		return s.executeRevised(caller, envelope)
 	}
 	err := cmp.Or(s.Policy().CheckUpdate(caller, u), command.CheckFeature(u.(command.EnableFeature).Name))
@@ -135,7 +135,7 @@ func (s *Store) executeFeatureUpdate(caller string, u command.FeatureUpdate) out
 	return policyOutcome(err)
 }
 
-func (s *Store) executeRevised(caller string, u command.Revised) outcome {
+func (s *Store) executeRevised(caller string, u command.MVCCUpdate) outcome {
 	if s.revised == nil {
 		return policyOutcome(ErrRevisionsOff)
 	}
@@ -150,7 +150,7 @@ func (s *Store) executeRevised(caller string, u command.Revised) outcome {
 	return outcome{Result: summaryOf(&r), revised: &r, textUnchained: r.Refusal != 0}
 }
 
-func (s *Store) mayExecuteRevised(caller string, u command.Revised) error {
+func (s *Store) mayExecuteRevised(caller string, u command.MVCCUpdate) error {
 	space, policy := s.revised, s.Policy()
 	switch {
 	case space.mutable.writtenBytes > maxInstanceWrites:

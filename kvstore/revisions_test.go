@@ -20,7 +20,7 @@ import (
 
 var enableRevisions = command.EnableFeature{Name: command.FeatureRevisions}
 
-func envelope(r mvcc.Request) command.Revised { return command.Revised{Request: mvcc.Encode(r)} }
+func envelope(r mvcc.Request) command.MVCCUpdate { return command.MVCCUpdate{Request: mvcc.Encode(r)} }
 
 func updatesValue(updates ...command.Update) core.Value {
 	var encoded [][]byte
@@ -69,7 +69,7 @@ func randomRevised(rng *rand.Rand, age int) command.Update {
 		return envelope(mvcc.Revoke{ID: lease})
 	case 4:
 		ballot := lessor.BallotBytes(core.Ballot{Round: uint64(rng.IntN(age + 1))})
-		return command.Revised{Request: mvcc.Encode(mvcc.Tick{Clock: int64(age)}), Ballot: ballot}
+		return command.MVCCUpdate{Request: mvcc.Encode(mvcc.Tick{Clock: int64(age)}), Ballot: ballot}
 	default:
 		return envelope(mvcc.Put{Key: key, Value: make([]byte, rng.IntN(5)*rng.IntN(2)*500), Lease: lease * int64(rng.IntN(2))})
 	}
@@ -83,7 +83,7 @@ type revisedMilestone struct {
 }
 
 func revisedMilestoneOf(t *testing.T, s *Store, v *View) (m revisedMilestone) {
-	r := v.Revised()
+	r := v.MVCC()
 	if m.enabled = r != nil; !m.enabled {
 		return m
 	}
@@ -141,10 +141,10 @@ func TestSecondMap_ReadsAndCountsLikeAMap(t *testing.T) {
 		inside := slices.DeleteFunc(slices.Sorted(maps.Keys(want)), func(k string) bool { return k < from || k >= to })
 		v := view(s)
 		var got []string
-		v.Revised().Ascend(from, to, func(_ string, value []byte) bool { got = append(got, string(value)); return true })
+		v.MVCC().Ascend(from, to, func(_ string, value []byte) bool { got = append(got, string(value)); return true })
 		require.True(t, slices.Equal(inside, got), "step %d: %q, not %q", step, got, inside)
-		require.Equal(t, len(inside), v.Revised().Count(from, to), "step %d: from %q to %q", step, from, to)
-		_, found := v.Revised().Get(from)
+		require.Equal(t, len(inside), v.MVCC().Count(from, to), "step %d: from %q to %q", step, from, to)
+		_, found := v.MVCC().Get(from)
 		require.Equal(t, want[from], found)
 		v.Release()
 	}
@@ -157,20 +157,20 @@ func TestFeature_IsOffUntilEnabledAndKeepsTheKeySpacesApart(t *testing.T) {
 		require.Equal(t, command.CodeBadInput, codeAfter(s, command.EnableFeature{Name: "other"}))
 		before := view(s)
 		for revision := range int64(2) { // enabling it again changes nothing
-			r, err := RevisedResultOf(applyValue(s, updatesValue(enableRevisions, put))[1])
+			r, err := MVCCResultOf(applyValue(s, updatesValue(enableRevisions, put))[1])
 			require.NoError(t, err)
 			require.Equal(t, 2+revision, r.Revision)
 		}
-		require.Nil(t, before.Revised())
+		require.Nil(t, before.MVCC())
 		require.Empty(t, before.Query(command.ListFeatures{}).Keys)
 		require.Equal(t, []string{"revisions"}, view(s).Query(command.ListFeatures{}).Keys)
 		require.Zero(t, keyCount(view(s)))
 		require.Equal(t, s.Applied(), s.History().Through)
 		applyValue(s, updatesValue(command.DeletePrefix{}))
-		require.Len(t, mvcc.Query(view(s).Revised(), mvcc.Range{Span: mvcc.Span{Key: "k"}}, 1000).Entries, 1)
+		require.Len(t, mvcc.Query(view(s).MVCC(), mvcc.Range{Span: mvcc.Span{Key: "k"}}, 1000).Entries, 1)
 		settle(s)
 		require.NoError(t, s.Reset("odd"))
-		require.Nil(t, view(s).Revised())
+		require.Nil(t, view(s).MVCC())
 	})
 	require.EqualValues(t, 5, command.NeedsVersion(command.UpdateAs{User: "u", Update: enableRevisions}))
 }
@@ -179,8 +179,8 @@ func TestAdmit_LetsNoClientSpeakForTheMaster(t *testing.T) {
 	s := New(Options{})
 	for _, u := range []command.Update{
 		envelope(mvcc.Expire{}), envelope(mvcc.Renewed{}), envelope(mvcc.Tick{}), envelope(mvcc.Grant{Clock: 1}),
-		command.UpdateAs{User: "u", Update: command.Revised{Request: mvcc.Encode(mvcc.Put{Key: "k"}), Ballot: "\xff"}},
-		command.Revised{Request: []byte("junk")}, command.EnableFeature{Name: "other"},
+		command.UpdateAs{User: "u", Update: command.MVCCUpdate{Request: mvcc.Encode(mvcc.Put{Key: "k"}), Ballot: "\xff"}},
+		command.MVCCUpdate{Request: []byte("junk")}, command.EnableFeature{Name: "other"},
 	} {
 		require.Error(t, s.Admit(command.Encode(u)), "%+v", u)
 	}
@@ -196,7 +196,7 @@ func TestRevised_ObeysTheRolesOnPrefixes(t *testing.T) {
 		as("root", command.GrantRole{User: "ann", Grant: command.Grant{Role: command.RoleWrite, Prefix: "w/"}}),
 		as("root", command.GrantRole{User: "ann", Grant: command.Grant{Role: command.RoleRead, Prefix: "r/"}})))
 	require.Equal(t, command.CodeDenied, codeAfter(s, as("ann", enableRevisions)))
-	require.Nil(t, view(s).Revised())
+	require.Nil(t, view(s).MVCC())
 	applyValue(s, updatesValue(as("root", enableRevisions), as("root", envelope(mvcc.Grant{ID: 1})), as("root", envelope(mvcc.Put{Key: "r/x", Lease: 1}))))
 	for _, c := range []struct {
 		user    string
@@ -218,7 +218,7 @@ func TestRevised_ObeysTheRolesOnPrefixes(t *testing.T) {
 		{"eve", mvcc.Grant{}, false},
 		{"root", mvcc.Compact{Revision: 2}, true},
 	} {
-		require.Equal(t, c.allowed, view(s).CheckRevised(c.user, c.request) == nil, "%+v", c)
+		require.Equal(t, c.allowed, view(s).CheckMVCC(c.user, c.request) == nil, "%+v", c)
 		require.Equal(t, map[bool]command.Code{false: command.CodeDenied}[c.allowed], codeAfter(s, as(c.user, envelope(c.request))), "%+v", c)
 	}
 }
@@ -229,15 +229,15 @@ func TestRevised_AnEarlierMastersUpdateIsVoid(t *testing.T) {
 	applyValue(s, updatesValue(enableRevisions, envelope(mvcc.Grant{ID: 1})))
 	earlier, later := core.Ballot{Round: 255, Member: 3}, core.Ballot{Round: 256, Member: 1}
 	expire := func(b core.Ballot) command.Update {
-		return command.Revised{Request: mvcc.Encode(mvcc.Expire{Leases: []mvcc.LeaseRef{{ID: 1, Serial: 1}}}), Ballot: lessor.BallotBytes(b)}
+		return command.MVCCUpdate{Request: mvcc.Encode(mvcc.Expire{Leases: []mvcc.LeaseRef{{ID: 1, Serial: 1}}}), Ballot: lessor.BallotBytes(b)}
 	}
 	applyValue(s, core.BarrierValue(later))
 	applyValue(s, core.BarrierValue(earlier)) // it may be late as well
 	require.Equal(t, command.CodeNotMaster, codeAfter(s, expire(earlier)))
-	_, err := mvcc.ReadLease(view(s).Revised(), 1)
+	_, err := mvcc.ReadLease(view(s).MVCC(), 1)
 	require.NoError(t, err)
 	require.Equal(t, command.CodeOK, codeAfter(s, expire(later)))
-	_, err = mvcc.ReadLease(view(s).Revised(), 1)
+	_, err = mvcc.ReadLease(view(s).MVCC(), 1)
 	require.ErrorIs(t, err, mvcc.ErrLeaseNotFound)
 }
 
@@ -287,7 +287,7 @@ func TestRevised_DamageIsNeverServedOrBuiltOn(t *testing.T) {
 		settle(s)
 	}
 	all := mvcc.Span{Key: "0", End: "1"}
-	want, pages := mvcc.Query(view(s).Revised(), mvcc.Range{Span: all}, 1<<20), s.Stats().Tree.Pages
+	want, pages := mvcc.Query(view(s).MVCC(), mvcc.Range{Span: all}, 1<<20), s.Stats().Tree.Pages
 	refused, stopped := 0, 0
 	for page := range int64(pages) {
 		damaged := d.Clone()
@@ -298,7 +298,7 @@ func TestRevised_DamageIsNeverServedOrBuiltOn(t *testing.T) {
 			refused++
 			continue
 		}
-		got := mvcc.Query(view(s).Revised(), mvcc.Range{Span: all}, 1<<20)
+		got := mvcc.Query(view(s).MVCC(), mvcc.Range{Span: all}, 1<<20)
 		_, err = s.Apply(s.Applied()+1, updatesValue(envelope(mvcc.DeleteRange{Span: all})), false)
 		if got.Refusal == 0 {
 			require.Equal(t, want, got)

@@ -26,7 +26,7 @@ type Stats struct {
 	Content        Digest        // content digest of these
 	ContentDigests []core.Digest // content digests of the last freeze points, ascending
 
-	Revised mvcc.Counters // zero while the feature is off
+	MVCC mvcc.Counters // zero while the feature is off
 }
 
 // Bytes estimates how many bytes a scan of the whole store reads.
@@ -41,7 +41,7 @@ func (s *Store) Stats() Stats {
 	o := &s.owner
 	st := Stats{MutableEntries: s.txn.mutable.entries.Len() + entriesIn(s.revisedMemtable()), MutableBytes: c.memtableBytes, SinceFreezePoint: c.entries,
 		FailedReads: s.failedReads.Load(), Checkpoints: o.checkpointsDone, PagesWritten: o.pagesWritten, ContentDigests: o.contentDigests}
-	st.Revised = s.keeper.Counters()
+	st.MVCC = s.keeper.Counters()
 	if b.immutable != nil {
 		st.ImmutableEntries = b.immutable.entries.Len()
 		st.ImmutableBytes = b.immutable.writtenBytes

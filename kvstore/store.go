@@ -82,7 +82,7 @@ type Store struct {
 	opts          Options
 	base          atomicBase // what the apply job and the owner share
 	changes       *changefeed.Recorder
-	keeper        *lessor.Keeper
+	keeper        *lessor.Lessor
 	functionNames []string
 
 	// These fields belong to the apply job.

@@ -54,7 +54,7 @@ func TestUsers_AViewKeepsItsPolicy(t *testing.T) {
 		require.Zero(t, applyAs(s, "root", command.RemoveUser{Name: "alice"}))
 		require.Equal(t, command.CodeDenied, applyAs(s, "alice", set("a", "2")))
 		get := command.QueryAs{User: "alice", Query: command.Get{Key: "a"}}
-		require.Equal(t, command.Answer{Value: []byte("1")}, before.Query(get))
+		require.Equal(t, command.QueryResult{Value: []byte("1")}, before.Query(get))
 		require.Equal(t, command.Refused(command.CodeDenied, `alice is no user, and lacks the role read on "a"`), view(s).Query(get))
 		require.Equal(t, command.CodeDenied, before.Query(get.Query).Code)
 		require.NoError(t, s.Reset("old"))

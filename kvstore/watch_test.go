@@ -28,7 +28,7 @@ func (w *watched) View() (changefeed.View, error) { return view(w.Store), nil }
 func (w *watched) Reserve(int) bool               { return true }
 
 func watchStore(s *Store, prefix string) *watched {
-	w := &watched{Store: s, cursor: changefeed.NewWatcher(prefix, watch.Place{}, ownIncarnation), receiver: watch.NewReceiver(watch.Place{})}
+	w := &watched{Store: s, cursor: changefeed.NewWatcher(prefix, watch.ResumeToken{}, ownIncarnation), receiver: watch.NewReceiver(watch.ResumeToken{})}
 	w.subscription = w.index.Subscribe(prefix, func() {})
 	return w
 }

@@ -91,6 +91,6 @@ func TestFollowLeavesOutWhatNobodyLooksAt(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.Equal(t, state{{"k", "1"}}, f.store.content)
-	everything := append(history, at(1, ask(1, 0, 1, command.KeyCount{}, command.Answer{})))
+	everything := append(history, at(1, ask(1, 0, 1, command.KeyCount{}, command.QueryResult{})))
 	require.NoError(t, Checker{}.Follow(everything, chosen(load, mixed)))
 }

@@ -22,7 +22,7 @@ type Op struct {
 	Update command.Update
 	Result command.Result
 	Query  command.Query
-	Answer command.Answer
+	Answer command.QueryResult
 
 	// Unknown says that the client never learnt what became of it.
 	Unknown bool

@@ -47,15 +47,15 @@ func update(client int, call, end int64, u command.Update, r command.Result) Op 
 	return Op{Client: client, Call: call, Return: end, Update: u, Result: r}
 }
 
-func ask(client int, call, end int64, q command.Query, a command.Answer) Op {
+func ask(client int, call, end int64, q command.Query, a command.QueryResult) Op {
 	return Op{Client: client, Call: call, Return: end, Query: q, Answer: a}
 }
 
 func TestCheck(t *testing.T) {
 	prefix := command.DeletePrefix{Prefix: "k"}
 	transfer := command.Sequence{Updates: []command.Update{command.Delete{Key: "a"}, command.Set{Key: "b", Value: []byte("1")}}}
-	both := func(values ...string) command.Answer {
-		var a command.Answer
+	both := func(values ...string) command.QueryResult {
+		var a command.QueryResult
 		for _, v := range values {
 			if v == "" {
 				a.Options = append(a.Options, command.None)
@@ -136,18 +136,18 @@ func TestCheck(t *testing.T) {
 		}, Linearizable},
 		{"range without a key that was set", []Op{
 			set(1, 0, 1, "k1", "1"), set(1, 2, 3, "k2", "1"),
-			ask(2, 4, 5, command.PrefixKeys{Prefix: "k", Max: -1}, command.Answer{Keys: []string{"k1"}}),
+			ask(2, 4, 5, command.PrefixKeys{Prefix: "k", Max: -1}, command.QueryResult{Keys: []string{"k1"}}),
 		}, Violation},
 		{"range over keys that nobody named", []Op{
 			set(1, 0, 1, "k1", "1"),
-			ask(2, 4, 5, command.PrefixKeys{Prefix: "z", Max: -1}, command.Answer{Keys: []string{"z1"}}),
+			ask(2, 4, 5, command.PrefixKeys{Prefix: "z", Max: -1}, command.QueryResult{Keys: []string{"z1"}}),
 		}, Violation},
 		{"delete-prefix counts wrong", []Op{
 			set(1, 0, 1, "k1", "1"), set(1, 2, 3, "k2", "1"), update(2, 4, 5, prefix, command.Result{Count: 1}),
 		}, Violation},
 		{"key count joins all keys", []Op{
 			set(1, 0, 1, "k1", "1"), set(1, 2, 3, "k2", "1"),
-			ask(2, 4, 5, command.KeyCount{}, command.Answer{Count: 1}),
+			ask(2, 4, 5, command.KeyCount{}, command.QueryResult{Count: 1}),
 		}, Violation},
 		{"nop that failed", []Op{
 			update(1, 0, 1, command.Nop{}, command.Failed(command.CodeUnknownFailure, "")),
@@ -222,7 +222,7 @@ func TestCheck_ManyUnknownDeletes(t *testing.T) {
 		history = append(history, set(0, 0, 1, key, "v"), lost(update(i, 2, 0, command.Delete{Key: key}, command.Result{})))
 		all.Keys, values = append(all.Keys, key), append(values, []byte("v"))
 	}
-	history = append(history, ask(0, 3, 4, all, command.Answer{Values: values}))
+	history = append(history, ask(0, 3, 4, all, command.QueryResult{Values: values}))
 	require.NoError(t, Check(history, patience).Err())
 }
 

@@ -24,7 +24,7 @@ func (m *Model) Apply(u command.Update) command.Result {
 }
 
 // Query answers a query.
-func (m *Model) Query(q command.Query) command.Answer { return m.store.query(q) }
+func (m *Model) Query(q command.Query) command.QueryResult { return m.store.query(q) }
 
 // Entries returns the whole content, ascending.
 func (m *Model) Entries() []command.Entry { return entries(m.store.content) }

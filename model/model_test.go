@@ -116,9 +116,9 @@ func TestModel_Queries(t *testing.T) {
 	m := New(nil)
 	m.Apply(seq(put("", "0"), put("a", "1"), put("ab", "2"), put("b", "3"), put("\xff", "4")))
 	in, ex, open := command.Including, command.Excluding, command.Open()
-	keys := func(keys ...string) command.Answer { return command.Answer{Keys: keys} }
-	pairs := func(keys ...string) command.Answer {
-		var a command.Answer
+	keys := func(keys ...string) command.QueryResult { return command.QueryResult{Keys: keys} }
+	pairs := func(keys ...string) command.QueryResult {
+		var a command.QueryResult
 		for _, k := range keys {
 			value := map[string]string{"": "0", "a": "1", "ab": "2", "b": "3", "\xff": "4"}[k]
 			a.Entries = append(a.Entries, command.Entry{Key: k, Value: []byte(value)})
@@ -127,18 +127,18 @@ func TestModel_Queries(t *testing.T) {
 	}
 	cases := []struct {
 		query command.Query
-		want  command.Answer
+		want  command.QueryResult
 	}{
-		{command.Get{Key: "ab"}, command.Answer{Value: []byte("2")}},
+		{command.Get{Key: "ab"}, command.QueryResult{Value: []byte("2")}},
 		{command.Get{Key: "aa"}, command.Refused(command.CodeNotFound, "Not_found")},
-		{command.Exists{}, command.Answer{Found: true}},
-		{command.Exists{Key: "aa"}, command.Answer{}},
-		{command.Assert{Key: "a", Value: some("1")}, command.Answer{}},
+		{command.Exists{}, command.QueryResult{Found: true}},
+		{command.Exists{Key: "aa"}, command.QueryResult{}},
+		{command.Assert{Key: "a", Value: some("1")}, command.QueryResult{}},
 		{command.Assert{Key: "a", Value: some("2")}, command.Refused(command.CodeAssertionFailed, "a")},
 		{command.AssertExists{Key: "c"}, command.Refused(command.CodeAssertionFailed, "c")},
-		{command.MultiGet{Keys: []string{"b", "a"}}, command.Answer{Values: [][]byte{[]byte("3"), []byte("1")}}},
+		{command.MultiGet{Keys: []string{"b", "a"}}, command.QueryResult{Values: [][]byte{[]byte("3"), []byte("1")}}},
 		{command.MultiGet{Keys: []string{"x", "y", "a"}}, command.Refused(command.CodeNotFound, "y")},
-		{command.MultiGetOption{Keys: []string{"x", "a"}}, command.Answer{Options: []command.Option{command.None, some("1")}}},
+		{command.MultiGetOption{Keys: []string{"x", "a"}}, command.QueryResult{Options: []command.Option{command.None, some("1")}}},
 		{command.Range{First: open, Last: open, Max: -1}, keys("", "a", "ab", "b", "\xff")},
 		{command.Range{Last: open, Max: -1}, keys("a", "ab", "b", "\xff")},
 		{command.Range{First: ex("a"), Last: ex("b"), Max: -1}, keys("ab")},
@@ -150,7 +150,7 @@ func TestModel_Queries(t *testing.T) {
 		{command.RevRangeEntries{High: open, Low: open, Max: 2}, pairs("\xff", "b")},
 		{command.PrefixKeys{Prefix: "a", Max: -1}, keys("a", "ab")},
 		{command.PrefixKeys{Max: 1}, keys("")},
-		{command.KeyCount{}, command.Answer{Count: 5}},
+		{command.KeyCount{}, command.QueryResult{Count: 5}},
 	}
 	for _, c := range cases {
 		require.True(t, m.Query(c.query).Equal(c.want), "%#v: %v, want %v", c.query, m.Query(c.query), c.want)

@@ -8,16 +8,16 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-func query(s state, q command.Query) command.Answer {
+func query(s state, q command.Query) command.QueryResult {
 	switch q := q.(type) {
 	case command.Get:
 		value := s.get(q.Key)
 		if !value.Some {
 			return command.Refused(command.CodeNotFound, command.NotFoundText)
 		}
-		return command.Answer{Value: value.Bytes}
+		return command.QueryResult{Value: value.Bytes}
 	case command.Exists:
-		return command.Answer{Found: s.get(q.Key).Some}
+		return command.QueryResult{Found: s.get(q.Key).Some}
 	case command.Assert:
 		return asserted(same(s.get(q.Key), q.Value), q.Key)
 	case command.AssertExists:
@@ -25,41 +25,41 @@ func query(s state, q command.Query) command.Answer {
 	case command.MultiGet:
 		return multiGet(s, q.Keys)
 	case command.MultiGetOption:
-		var a command.Answer
+		var a command.QueryResult
 		for _, key := range q.Keys {
 			a.Options = append(a.Options, s.get(key))
 		}
 		return a
 	case command.Range:
-		return command.Answer{Keys: lowest(between(s, q.First, q.Last), int(q.Max)).keys()}
+		return command.QueryResult{Keys: lowest(between(s, q.First, q.Last), int(q.Max)).keys()}
 	case command.RangeEntries:
-		return command.Answer{Entries: entries(lowest(between(s, q.First, q.Last), int(q.Max)))}
+		return command.QueryResult{Entries: entries(lowest(between(s, q.First, q.Last), int(q.Max)))}
 	case command.RevRangeEntries:
-		return command.Answer{Entries: entries(highest(between(s, q.Low, q.High), int(q.Max)))}
+		return command.QueryResult{Entries: entries(highest(between(s, q.Low, q.High), int(q.Max)))}
 	case command.PrefixKeys:
 		with := s.only(func(key string) bool { return strings.HasPrefix(key, q.Prefix) })
-		return command.Answer{Keys: lowest(with, int(q.Max)).keys()}
+		return command.QueryResult{Keys: lowest(with, int(q.Max)).keys()}
 	case command.KeyCount:
-		return command.Answer{Count: int64(len(s))}
+		return command.QueryResult{Count: int64(len(s))}
 	default:
 		panic(fmt.Sprintf("model: unknown query %T", q))
 	}
 }
 
-func asserted(holds bool, key string) command.Answer {
+func asserted(holds bool, key string) command.QueryResult {
 	if holds {
-		return command.Answer{}
+		return command.QueryResult{}
 	}
 	return command.Refused(command.CodeAssertionFailed, key)
 }
 
-func multiGet(s state, keys []string) command.Answer {
+func multiGet(s state, keys []string) command.QueryResult {
 	for _, key := range slices.Backward(keys) {
 		if !s.get(key).Some {
 			return command.Refused(command.CodeNotFound, key)
 		}
 	}
-	var a command.Answer
+	var a command.QueryResult
 	for _, key := range keys {
 		a.Values = append(a.Values, s.get(key).Bytes)
 	}

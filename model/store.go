@@ -35,13 +35,13 @@ func (s store) apply(functions command.Functions, u command.Update) (store, comm
 }
 
 // query answers a query, if its caller may ask for it.
-func (s store) query(q command.Query) command.Answer {
+func (s store) query(q command.Query) command.QueryResult {
 	caller, q := command.QueryCaller(q)
 	switch _, lists := q.(command.ListUsers); {
 	case !s.allows(caller, q):
-		return command.Answer{Code: command.CodeDenied}
+		return command.QueryResult{Code: command.CodeDenied}
 	case lists:
-		return command.Answer{Value: command.EncodeUsers(s.seenBy(caller))}
+		return command.QueryResult{Value: command.EncodeUsers(s.seenBy(caller))}
 	default:
 		return query(s.content, q)
 	}
@@ -58,7 +58,7 @@ func ResultAgrees(u command.Update, got, want command.Result) bool {
 }
 
 // AnswerAgrees is ResultAgrees for a query.
-func AnswerAgrees(got, want command.Answer) bool {
+func AnswerAgrees(got, want command.QueryResult) bool {
 	if got.Code == command.CodeDenied {
 		got.Message = want.Message
 	}

@@ -87,7 +87,7 @@ func (t *transaction) execute(u command.Update) command.Result {
 		}
 	case command.UserFunction:
 		return t.call(u)
-	case command.Nop, command.EnableFeature, command.Revised: // the revised key space is package revisions
+	case command.Nop, command.EnableFeature, command.MVCCUpdate: // the revised key space is package revisions
 	default:
 		panic(fmt.Sprintf("model: unknown update %T", u))
 	}

@@ -14,7 +14,7 @@ func TestCheck_ADenialHasItsPlaceInTheOrder(t *testing.T) {
 	denied, absent := command.Refused(command.CodeDenied, "in any words"), command.Refused(command.CodeNotFound, command.NotFoundText)
 	for _, c := range []struct {
 		call   int64
-		answer command.Answer
+		answer command.QueryResult
 		want   Verdict
 	}{
 		{1, absent, Linearizable}, {1, denied, Violation},

@@ -65,8 +65,8 @@ func (s *Server) LocalView() (*kvstore.View, core.Instance) {
 	if view, at, ok := s.Reads().Local(); ok {
 		return view.(*kvstore.View), at
 	}
-	got := make(chan replica.Answer, 1)
-	tag := func(a replica.Answer) { got <- a }
+	got := make(chan replica.Response, 1)
+	tag := func(a replica.Response) { got <- a }
 	if s.mail.putTask(func(r *replica.Replica, _ core.Time) { r.ReadLocal(tag) }) != nil {
 		return nil, 0
 	}

@@ -17,14 +17,14 @@ import (
 func TestBackups_TakeTurns(t *testing.T) {
 	b := newBackups(simdisk.NewMem(1 << 40))
 	for range maxBackups {
-		require.NoError(t, b.begin(nil, nettest.Patience))
+		require.NoError(t, b.begin(nil, nettest.Timeout))
 	}
 	require.ErrorIs(t, b.begin(nil, time.Millisecond), errManyBackups)
 	gone := make(chan struct{})
 	close(gone)
-	require.ErrorIs(t, b.begin(gone, nettest.Patience), native.ErrStopped, "a client that has gone doesn't wait")
+	require.ErrorIs(t, b.begin(gone, nettest.Timeout), native.ErrStopped, "a client that has gone doesn't wait")
 	next := make(chan error)
-	go func() { next <- b.begin(nil, nettest.Patience) }()
+	go func() { next <- b.begin(nil, nettest.Timeout) }()
 	b.end()
 	require.NoError(t, <-next)
 }
@@ -34,13 +34,13 @@ func TestBackups_LeaveRoomTogether(t *testing.T) {
 	d := simdisk.NewMem(1 << 40)
 	b := newBackups(d)
 	d.SetCapacity(100 << 20)
-	require.NoError(t, b.begin(nil, nettest.Patience))
+	require.NoError(t, b.begin(nil, nettest.Timeout))
 	require.NoError(t, b.checkSpace(50<<20), "a small disk is left half of what was free")
 	f, err := d.Create("copy")
 	require.NoError(t, err)
 	_, err = f.WriteAt(make([]byte, 40<<20), 0)
 	require.NoError(t, err)
-	require.NoError(t, b.begin(nil, nettest.Patience))
+	require.NoError(t, b.begin(nil, nettest.Timeout))
 	require.NoError(t, b.checkSpace(10<<20))
 	require.ErrorContains(t, b.checkSpace(11<<20), "60 MiB are free, the copy takes 11, and 50 must stay free",
 		"a second copy must not take half of what the first one left")

@@ -27,7 +27,7 @@ func (tr *trio) newClient() *client.Client {
 // acknowledged.
 func (tr *trio) write(from, to int) {
 	tr.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), nettest.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), nettest.Timeout)
 	defer cancel()
 	const writers = 64
 	var wg sync.WaitGroup

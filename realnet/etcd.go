@@ -33,16 +33,16 @@ func (s *Server) etcdStats(listeners []net.Listener) func() backend.Stats {
 }
 
 // Ask implements backend.Node.
-func (s *Server) Ask(give func(r *replica.Replica, now core.Time, tag any), done func(replica.Answer)) error {
+func (s *Server) Ask(give func(r *replica.Replica, now core.Time, tag any), done func(replica.Response)) error {
 	return s.mail.putTask(func(r *replica.Replica, now core.Time) { give(r, now, done) })
 }
 
 // StoreStats implements backend.Node.
 func (s *Server) StoreStats() *kvstore.Stats { return &s.loop.sample.Load().Store }
 
-// FrontMembers implements backend.Node. The log doesn't know the ports for etcd's clients, so a member that
+// EtcdMembers implements backend.Node. The log doesn't know the ports for etcd's clients, so a member that
 // this node's file lacks is taken to have the same port number as this node.
-func (s *Server) FrontMembers() (all []backend.Member) {
+func (s *Server) EtcdMembers() (all []backend.Member) {
 	for _, m := range s.admin.Membership().Members {
 		at := peer.Node{IPs: m.IPs}
 		port := s.cfg.Nodes[s.cfg.self()].EtcdPort

@@ -24,7 +24,7 @@ import (
 // halt stops server i cleanly.
 func (tr *trio) halt(i int) {
 	tr.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), nettest.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), nettest.Timeout)
 	defer cancel()
 	require.NoError(tr.t, tr.servers[i].Stop(ctx))
 	require.NoError(tr.t, ctx.Err(), "it gave up waiting")

@@ -56,7 +56,7 @@ func (l *locked) tlsOf(user string) *tls.Config {
 
 // clientWith returns a client that the test's end closes; nil speaks clear text.
 func (l *locked) clientWith(encryption *tls.Config) *client.Client {
-	cfg := client.Config{Cluster: "ricky", TLS: encryption, DialTimeout: nettest.Patience}
+	cfg := client.Config{Cluster: "ricky", TLS: encryption, DialTimeout: nettest.Timeout}
 	for _, n := range l.nodes {
 		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: n.Addresses(n.ClientPort)})
 	}
@@ -76,7 +76,7 @@ func (l *locked) withAdminUser() *client.Client {
 }
 
 func patient(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), nettest.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), nettest.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -28,7 +28,7 @@ type loop struct {
 	setVersion   func(version byte, since core.Instance) // what the cluster speaks
 	setDirectory func(peer.Directory)
 	send         func([]core.Envelope)
-	answer       func([]replica.Answer)
+	answer       func([]replica.Response)
 	flushed      func() // tells the watchers
 	now          func() core.Time
 	log          *slog.Logger
@@ -157,20 +157,20 @@ func (l *loop) carryOut(out *replica.Output) {
 		l.send(out.Send)
 	}
 	l.startJobs(out.Jobs)
-	if len(out.Answers) > 0 {
-		l.answer(out.Answers)
+	if len(out.Responses) > 0 {
+		l.answer(out.Responses)
 	}
 	l.flushed()
 }
 
 // deliverAnswers routes answers by their tags: an order has a callback, a client's request a Call.
-func deliverAnswers(answers []replica.Answer) {
+func deliverAnswers(answers []replica.Response) {
 	for i := range answers {
-		if callback, ok := answers[i].Tag.(func(replica.Answer)); ok {
+		if callback, ok := answers[i].Tag.(func(replica.Response)); ok {
 			callback(answers[i])
 		}
 	}
-	native.DeliverAnswers(answers)
+	native.DeliverResponses(answers)
 }
 
 // setPeers gives the transport a new table of seats.

@@ -27,7 +27,7 @@ func loneLoop(t *testing.T, now func() core.Time) *loop {
 	mail := newMailbox(cfg.Limits)
 	l := newLoop(r, mail, startWorkers(mail.putFinished), now, slog.New(slog.DiscardHandler))
 	l.send = func([]core.Envelope) { t.Error("a node alone has nobody to speak to") }
-	l.answer = func([]replica.Answer) {}
+	l.answer = func([]replica.Response) {}
 	t.Cleanup(func() {
 		l.workers.stop()
 		require.NoError(t, r.Close())

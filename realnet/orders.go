@@ -21,7 +21,7 @@ func (s *Server) order(done func(error), give func(r *replica.Replica, now core.
 
 // orderSteps is order with a callback for progress.
 func (s *Server) orderSteps(step func(replica.Progress), done func(error), give func(r *replica.Replica, now core.Time, tag any)) {
-	tag := func(a replica.Answer) {
+	tag := func(a replica.Response) {
 		switch {
 		case a.Progress == nil:
 			done(a.Err)
@@ -72,7 +72,7 @@ func (s *Server) Waive(datacentre string, waived bool, done func(error)) {
 
 // ChangeMembers gives an order about members, or asks how far it is: a *replica.Pending says
 // that it is to be repeated.
-func (s *Server) ChangeMembers(o core.Order, done func(error)) {
+func (s *Server) ChangeMembers(o core.MemberRequest, done func(error)) {
 	s.order(done, func(r *replica.Replica, now core.Time, tag any) { r.ChangeMembers(now, o, tag) })
 }
 

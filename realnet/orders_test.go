@@ -83,7 +83,7 @@ func TestControl_OrdersMustNameTheCluster(t *testing.T) {
 func TestService_DropMasterThroughTheClient(t *testing.T) {
 	tr := newTrio(t, 3, nil)
 	tr.write(0, 1)
-	ctx, cancel := context.WithTimeout(context.Background(), nettest.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), nettest.Timeout)
 	defer cancel()
 	first, err := tr.client.WhoMaster(ctx)
 	require.NoError(t, err)

@@ -67,13 +67,13 @@ func (tr *trio) machine(name string, edit func(*Config), others ...int) int {
 }
 
 // insist repeats an order about server i until it is done.
-func (tr *trio) insist(verb core.Verb, i int, old string) {
+func (tr *trio) insist(verb core.MemberOp, i int, old string) {
 	tr.t.Helper()
-	order := core.Order{Verb: verb, Node: core.Member{Name: tr.nodes[i].Name, Address: tr.nodes[i].LogAddress()}, Old: old, Repeated: true}
+	order := core.MemberRequest{Op: verb, Node: core.Member{Name: tr.nodes[i].Name, Address: tr.nodes[i].LogAddress()}, Old: old, Repeated: true}
 	err, done := errors.New("not asked"), make(chan error, 1)
-	for end := time.Now().Add(nettest.Patience); err != nil && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(nettest.Timeout); err != nil && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		require.NoError(tr.t, tr.servers[tr.master()].mail.putTask(func(r *replica.Replica, now core.Time) {
-			r.ChangeMembers(now, order, func(a replica.Answer) { done <- a.Err })
+			r.ChangeMembers(now, order, func(a replica.Response) { done <- a.Err })
 		}))
 		err = <-done
 	}
@@ -87,7 +87,7 @@ func (tr *trio) voteSays(i int, text string) {
 		checks, _ := tr.servers[i].admin.Ready(false, nil)
 		why := checks[slices.IndexFunc(checks, func(c admin.CheckResult) bool { return c.Name == "vote" })].Failing
 		return strings.Contains(why, text) && (why == "") == (text == "")
-	}, nettest.Patience, 2*time.Millisecond, "%q\n%v", text, tr.logs)
+	}, nettest.Timeout, 2*time.Millisecond, "%q\n%v", text, tr.logs)
 }
 
 func (tr *trio) logged(texts ...string) {
@@ -111,12 +111,12 @@ func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testin
 	tr.voteSays(added, "n1 knows no member a. Next, if this node is new to the cluster: arakoon member add a")
 	require.Contains(t, tr.servers[added].admin.StatusPage(false).Waiting, "arakoon member add a")
 	require.Nil(t, tr.servers[1].peers.Peer("a"))
-	tr.insist(core.VerbAddLearner, added, "")
+	tr.insist(core.MemberOpAddLearner, added, "")
 	tr.voteSays(added, "arakoon member promote a")
-	tr.insist(core.VerbPromote, added, "")
+	tr.insist(core.MemberOpPromote, added, "")
 	tr.voteSays(added, "")
 
-	tr.insist(core.VerbRemove, 0, "")
+	tr.insist(core.MemberOpRemove, 0, "")
 	tr.voteSays(0, "if it was removed, switch it off")
 	tr.logged("arakoon member add a", "a learner was added", "a member has become a voter", "a member was removed", "this node was removed")
 	tr.stop(0)
@@ -128,10 +128,10 @@ func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testin
 func TestPeers_ANodeThatWasRemovedWhileItWasDownHearsOfIt(t *testing.T) {
 	tr := foundedTrio(t, 2, nil)
 	added := tr.machine("a", nil, 0)
-	tr.insist(core.VerbAdd, added, "")
+	tr.insist(core.MemberOpAdd, added, "")
 	tr.voteSays(added, "")
 	tr.stop(added)
-	tr.insist(core.VerbRemove, added, "")
+	tr.insist(core.MemberOpRemove, added, "")
 	for i := range 2 { // now neither file nor log has its name
 		tr.stop(i)
 		tr.start(i)
@@ -144,10 +144,10 @@ func TestPeers_ANodeThatSleptLearnsFromStrangers(t *testing.T) {
 	tr := foundedTrio(t, 3, nil)
 	tr.stop(0)
 	a := tr.machine("a", nil, 2)
-	tr.insist(core.VerbReplace, a, "n1")
+	tr.insist(core.MemberOpReplace, a, "n1")
 	tr.stop(1)
 	b := tr.machine("b", nil, a) // it knows no founder
-	tr.insist(core.VerbReplace, b, "n2")
+	tr.insist(core.MemberOpReplace, b, "n2")
 	tr.stop(2)
 	tr.stop(a)
 	nettest.Eventually(t, "the end of the lease", func() bool { return !tr.servers[b].Status().Serving })
@@ -266,7 +266,7 @@ func TestPeers_ClientsWaitWhileTheirMasterIsElectedAgain(t *testing.T) {
 	})
 	nettest.Eventually(t, "the master stands again", func() bool {
 		_ = s.mail.putTask(func(r *replica.Replica, now core.Time) {
-			r.ChangeMembers(now, core.Order{Verb: core.VerbRemove, Node: core.Member{Name: "n2"}, Repeated: true}, func(replica.Answer) {})
+			r.ChangeMembers(now, core.MemberRequest{Op: core.MemberOpRemove, Node: core.Member{Name: "n2"}, Repeated: true}, func(replica.Response) {})
 		})
 		return s.Status().Role == core.RoleCandidate
 	})

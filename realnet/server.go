@@ -35,7 +35,7 @@ type Server struct {
 	mail    *mailbox
 	workers *workers
 	peers   *peer.Transport
-	service *native.Service
+	service *native.Server
 	admin   *admin.Server // listens only if the node has an admin port
 	etcd    backend.Port  // nil: the node has no port for etcd's clients
 

@@ -247,7 +247,7 @@ func TestServer_AFailedSyncStopsItForGood(t *testing.T) {
 	tr.attempt() // a write that can't get durable here
 	select {
 	case <-s.Done():
-	case <-time.After(nettest.Patience):
+	case <-time.After(nettest.Timeout):
 		t.Fatal("the server goes on after a failed sync")
 	}
 	require.ErrorIs(t, s.Err(), errBroken)

@@ -98,9 +98,9 @@ func TestSplit_HoldsALog(t *testing.T) {
 		_, err := l.FinishSync(j)
 		require.NoError(t, err)
 	}
-	for j := l.NextUpkeep(30, tlog.DefaultRetention); j != nil; j = l.NextUpkeep(30, tlog.DefaultRetention) {
+	for j := l.NextMaintenance(30, tlog.DefaultRetention); j != nil; j = l.NextMaintenance(30, tlog.DefaultRetention) {
 		j.Run()
-		_, err := l.FinishUpkeep(j)
+		_, err := l.FinishMaintenance(j)
 		require.NoError(t, err)
 	}
 	count := func(d disk.Disk, what string) (n int) {

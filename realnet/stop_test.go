@@ -16,7 +16,7 @@ import (
 func TestStop_LosesNoAnswer(t *testing.T) {
 	tr := newTrio(t, 3, nil)
 	tr.master()
-	ctx, cancel := context.WithTimeout(context.Background(), 8*nettest.Patience) // an update that is cut off has an unknown outcome
+	ctx, cancel := context.WithTimeout(context.Background(), 8*nettest.Timeout) // an update that is cut off has an unknown outcome
 	defer cancel()
 	var over atomic.Bool
 	var wg sync.WaitGroup

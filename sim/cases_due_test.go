@@ -12,7 +12,7 @@ import (
 // Cases of no-work-left: what a second look at the same instant brings.
 var dueCases = []oracle.Case{
 	{Flaw: "a turn leaves work undone", Play: secondLook(func(o *replica.Output) { o.Jobs = []*replica.Job{{Kind: replica.JobCheckpoint}} })},
-	{Flaw: "a turn keeps an answer back", Play: secondLook(func(o *replica.Output) { o.Answers = []replica.Answer{{}} })},
+	{Flaw: "a turn keeps an answer back", Play: secondLook(func(o *replica.Output) { o.Responses = []replica.Response{{}} })},
 	{Flaw: "a turn keeps a message back", Play: secondLook(func(o *replica.Output) { o.Send = []core.Envelope{*oracle.From(0, &core.SnapshotChunk{Gone: true})} })},
 	{Flaw: "a process goes on that must end", Play: secondLook(func(o *replica.Output) { o.Fatal = errors.New("the log failed") })},
 	{Flaw: "a process would sleep through what is due", Play: secondLook(func(o *replica.Output) { o.Wake = 5 })},

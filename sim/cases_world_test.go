@@ -72,7 +72,7 @@ func put(call, end int64, i core.Instance, key string) model.Op {
 }
 
 func look(call, end int64, i core.Instance, key string, found bool) model.Op {
-	return model.Op{Call: call, Return: end, Query: command.Exists{Key: key}, Answer: command.Answer{Found: found}, Instance: i}
+	return model.Op{Call: call, Return: end, Query: command.Exists{Key: key}, Answer: command.QueryResult{Found: found}, Instance: i}
 }
 
 // judged asks both judges, with a set of "a" chosen at 1 and one of "b" at 2.
@@ -321,7 +321,7 @@ var refusalCases = []oracle.Case{
 		if !flawed {
 			m.Waiting = append(m.Waiting, r)
 		}
-		m.Answer(&replica.Answer{Tag: r, Instance: 1, Result: command.Result{}})
+		m.Answer(&replica.Response{Tag: r, Instance: 1, Result: command.Result{}})
 		return s.Found()
 	}},
 	{Flaw: "a refusal that says nothing a client can go by", Play: func(flawed bool) *oracle.Violation {
@@ -329,7 +329,7 @@ var refusalCases = []oracle.Case{
 		m := s.Boot()
 		r := &cluster.Request{Op: workload.Operation{Update: command.Nop{}}}
 		m.Waiting = append(m.Waiting, r)
-		m.Answer(&replica.Answer{Tag: r, Err: oracle.Pick(flawed, errUnforeseen, replica.ErrNotMaster)})
+		m.Answer(&replica.Response{Tag: r, Err: oracle.Pick(flawed, errUnforeseen, replica.ErrNotMaster)})
 		return s.Found()
 	}},
 	{Flaw: "answers leave in another order than the requests came", Play: func(flawed bool) *oracle.Violation {
@@ -455,7 +455,7 @@ var boundsCases = []oracle.Case{
 	{Flaw: "a log is looked after for ever", Play: func(flawed bool) *oracle.Violation {
 		n := &cluster.Node{}
 		n.Tended = oracle.Pick(flawed, cluster.MaxTended, cluster.MaxTended-1)
-		return n.Tends(replica.JobUpkeep)
+		return n.Tends(replica.JobMaintenance)
 	}},
 	{Flaw: "a store's file stays long", Play: func(flawed bool) *oracle.Violation { return rules.Bloated(0, oracle.Pick(flawed, 39, 38), 10, 4) }},
 	{Flaw: "a store is moved together for ever", Play: func(flawed bool) *oracle.Violation {

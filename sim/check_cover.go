@@ -22,7 +22,7 @@ const coverEvery = 8
 func changesCover(n *cluster.Node, kind replica.JobKind, nth uint32) bool {
 	seen, now := n.Covered, n.Disk.Counters()
 	switch kind {
-	case replica.JobUpkeep:
+	case replica.JobMaintenance:
 		n.Covered.Removed = now.Removed
 		return now.Removed != seen.Removed && coverDue(n)
 	case replica.JobImport:

@@ -74,8 +74,8 @@ func (p *Pipeline[R]) Peek() (r R, last, ok bool) {
 	return p.pending[0].request, p.answered+1 == p.limit, true
 }
 
-// UnderWay yields the requests that have begun and whose answers have not left.
-func (p *Pipeline[R]) UnderWay(yield func(R) bool) {
+// InFlight yields the requests that have begun and whose answers have not left.
+func (p *Pipeline[R]) InFlight(yield func(R) bool) {
 	for i := range p.pending {
 		if !yield(p.pending[i].request) {
 			return

@@ -29,7 +29,7 @@ func TestPipeline_AnswersLeaveInOrder(t *testing.T) {
 	two, over := leaving(&p)
 	require.Equal(t, []string{"a", "b"}, two)
 	require.False(t, over)
-	require.Equal(t, []string{"c"}, slices.Collect(p.UnderWay))
+	require.Equal(t, []string{"c"}, slices.Collect(p.InFlight))
 	p.Settle(c, false)
 	last, _ := leaving(&p)
 	require.Equal(t, []string{"c"}, last)
@@ -76,7 +76,7 @@ func TestPipeline_Random(t *testing.T) {
 			read := rapid.Bool().Draw(t, "read")
 			switch {
 			case rapid.Bool().Draw(t, "begin") && p.MayBegin(read):
-				n := p.Begin(uint64(len(left)+len(slices.Collect(p.UnderWay))), read)
+				n := p.Begin(uint64(len(left)+len(slices.Collect(p.InFlight))), read)
 				open = append(open, n)
 			case len(open) > 0:
 				k := rapid.IntRange(0, len(open)-1).Draw(t, "which")

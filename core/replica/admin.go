@@ -47,8 +47,8 @@ func (r *Replica) Waive(now core.Time, datacentre string, waived bool, tag any) 
 
 // ChangeMembers takes the next step towards an order, and answers at once: without an error if it
 // is done, with a *Pending if it is to be repeated, else with why it is refused.
-func (r *Replica) ChangeMembers(now core.Time, order core.Order, tag any) {
-	r.step(now, core.ChangeMembers{Order: order, RequestID: r.registerOrder(tag)})
+func (r *Replica) ChangeMembers(now core.Time, order core.MemberRequest, tag any) {
+	r.step(now, core.ChangeMembers{Request: order, RequestID: r.registerOrder(tag)})
 }
 
 // Pending is the answer to an order that is under way.
@@ -95,7 +95,7 @@ func (r *Replica) onOutcome(now core.Time, o core.Outcome) {
 		r.onHandOverOutcome(now, h, err)
 		return
 	}
-	r.answer(Answer{Tag: tag, Err: err})
+	r.answer(Response{Tag: tag, Err: err})
 }
 
 // Checkpoint writes what is applied to the tree now; its Answer comes when that
@@ -120,7 +120,7 @@ func (r *Replica) Maintenance(now core.Time, begins bool) {
 // order that arrives during a collapse joins it.
 func (r *Replica) Collapse(leave int, tag any) {
 	if leave < 1 {
-		r.answer(Answer{Tag: tag, Err: fmt.Errorf("a log of %d files can't be: at least 1 stays", leave)})
+		r.answer(Response{Tag: tag, Err: fmt.Errorf("a log of %d files can't be: at least 1 stays", leave)})
 		return
 	}
 	c := r.orders.collapse
@@ -131,7 +131,7 @@ func (r *Replica) Collapse(leave int, tag any) {
 	}
 	c.leave = min(c.leave, leave)
 	o := collapseOrder{tag: tag, steps: 2 + max(0, r.log.Stats().Segments-leave)}
-	r.answer(Answer{Tag: tag, Progress: &Progress{Steps: o.steps}})
+	r.answer(Response{Tag: tag, Progress: &Progress{Steps: o.steps}})
 	c.orders = append(c.orders, o)
 	if c.removing {
 		r.reportCollapseSteps(c, func(*collapseOrder) int { return 2 })
@@ -158,7 +158,7 @@ func (r *Replica) tickAdmin(now core.Time) {
 		case w.both:
 			r.beginRemoving(now)
 		default:
-			r.answer(Answer{Tag: w.tag})
+			r.answer(Response{Tag: w.tag})
 		}
 	}
 	clear(r.orders.checkpoints[len(left):])
@@ -182,7 +182,7 @@ func (r *Replica) tickAdmin(now core.Time) {
 func (r *Replica) answerCheckpoints() {
 	for _, w := range r.orders.checkpoints {
 		if !w.both {
-			r.answer(Answer{Tag: w.tag})
+			r.answer(Response{Tag: w.tag})
 		}
 	}
 	clear(r.orders.checkpoints)
@@ -214,7 +214,7 @@ func (r *Replica) reportCollapseSteps(c *collapse, reached func(o *collapseOrder
 		o := &c.orders[i]
 		for step := min(reached(o), o.steps); o.step < step; {
 			o.step++
-			r.answer(Answer{Tag: o.tag, Progress: &Progress{Step: o.step, Steps: o.steps}})
+			r.answer(Response{Tag: o.tag, Progress: &Progress{Step: o.step, Steps: o.steps}})
 		}
 	}
 }
@@ -228,6 +228,6 @@ func (r *Replica) finishCollapse() {
 	r.reportCollapseSteps(c, func(o *collapseOrder) int { return o.steps })
 	r.orders.collapse = nil
 	for _, o := range c.orders {
-		r.answer(Answer{Tag: o.tag})
+		r.answer(Response{Tag: o.tag})
 	}
 }

@@ -40,7 +40,7 @@ var (
 
 // Answer ends a request: of Submit and Consult (Result or Err), of Read and ReadLocal (View or
 // Err), or of administration (Err). The receiver releases the View.
-type Answer struct {
+type Response struct {
 	Tag    any // as given with the request
 	Result Result
 	View   View
@@ -58,31 +58,31 @@ type Progress struct{ Step, Steps int }
 type Output struct {
 	// Version is the cluster's protocol version, in force from instance Since on. The host
 	// exchanges no more messages with a peer that only speaks older versions.
-	Version byte
-	Since   core.Instance
-	Peers   []core.Peer     // the table of seats, at first and whenever it has changed; else nil
-	Send    []core.Envelope // to the peers; consecutive ones to a seat share a frame
-	Jobs    []*Job          // to run, each on a goroutine of its kind, then Finish
-	Answers []Answer
-	Wake    core.Time // call Flush again at this time at the latest
+	Version   byte
+	Since     core.Instance
+	Peers     []core.Peer     // the table of seats, at first and whenever it has changed; else nil
+	Send      []core.Envelope // to the peers; consecutive ones to a seat share a frame
+	Jobs      []*Job          // to run, each on a goroutine of its kind, then Finish
+	Responses []Response
+	Wake      core.Time // call Flush again at this time at the latest
 	// Fatal asks the host to send nothing more and exit: a sync failed, or the node's state is
 	// broken. The host must ignore the rest of this Output.
 	Fatal error
 }
 
 // JobKind says on which goroutine a Job runs. Jobs of a kind run in order. At most one of a
-// kind is outstanding, except for JobRead and for checks of the free space (JobUpkeep).
+// kind is outstanding, except for JobRead and for checks of the free space (JobMaintenance).
 type JobKind uint8
 
 // The kinds of jobs.
 const (
-	JobSync       JobKind = iota // append and sync the log
-	JobApply                     // apply a run of instances
-	JobRead                      // read the log, for a peer or to apply it
-	JobCheckpoint                // a slice of a checkpoint, or of upkeep of the store's file
-	JobUpkeep                    // compress, remove or prepare a piece of the log
-	JobExport                    // read a chunk of a snapshot for a peer
-	JobImport                    // import a chunk of a snapshot, or put the snapshot in place
+	JobSync        JobKind = iota // append and sync the log
+	JobApply                      // apply a run of instances
+	JobRead                       // read the log, for a peer or to apply it
+	JobCheckpoint                 // a slice of a checkpoint, or of upkeep of the store's file
+	JobMaintenance                // compress, remove or prepare a piece of the log
+	JobExport                     // read a chunk of a snapshot for a peer
+	JobImport                     // import a chunk of a snapshot, or put the snapshot in place
 	jobKinds
 )
 

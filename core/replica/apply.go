@@ -183,6 +183,6 @@ func (r *Replica) answerProposal(e *appliedInstance) {
 		return
 	}
 	for k, tag := range prop.tags {
-		r.answer(Answer{Tag: tag, Result: e.results[k], Instance: e.instance})
+		r.answer(Response{Tag: tag, Result: e.results[k], Instance: e.instance})
 	}
 }

@@ -77,7 +77,7 @@ func (r *Replica) beginShrinking(now core.Time, tag any) {
 func (r *Replica) endShrinks(checkpoints int) {
 	r.orders.shrinks = slices.DeleteFunc(r.orders.shrinks, func(s shrink) bool {
 		if s.checkpoints >= checkpoints {
-			r.answer(Answer{Tag: s.tag})
+			r.answer(Response{Tag: s.tag})
 		}
 		return s.checkpoints >= checkpoints
 	})

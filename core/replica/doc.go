@@ -11,7 +11,7 @@
 //	JobApply       execute chosen instances, make a view    then: publish, Applied, answers
 //	JobRead        read old entries for apply or a peer     then: apply them, or Entries leave
 //	JobCheckpoint  write a slice of the immutable state     then: the log may be cut sooner
-//	JobUpkeep      compress or remove a piece of the log    then: the next piece
+//	JobMaintenance      compress or remove a piece of the log    then: the next piece
 //	JobExport      read a chunk of a snapshot for a peer    then: SnapshotChunk leaves
 //	JobImport      import a chunk, or install the file      then: ask for the next, Installed
 //

@@ -6,9 +6,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// duties drives what a master does for its state machine by its own clock (core.Duties).
+// duties drives what a master does for its state machine by its own clock (core.LeaderTasks).
 type duties struct {
-	core.Duties
+	core.LeaderTasks
 	leading    bool           // this node held the read lease when it last looked
 	ballot     core.Ballot    // in which it did
 	proposalID core.RequestID // of the newest batch of duties
@@ -27,9 +27,9 @@ type question struct {
 func (r *Replica) Consult(what, tag any) {
 	switch {
 	case r.cfg.ReadOnly:
-		r.answer(Answer{Tag: tag, Err: ErrReadOnly})
+		r.answer(Response{Tag: tag, Err: ErrReadOnly})
 	case len(r.duties.questions) >= r.cfg.Limits.Reads:
-		r.answer(Answer{Tag: tag, Err: ErrBusy})
+		r.answer(Response{Tag: tag, Err: ErrBusy})
 	default:
 		r.duties.questions = append(r.duties.questions, question{what: what, tag: tag})
 	}
@@ -61,7 +61,7 @@ func (r *Replica) dutiesDue() core.Time {
 		return core.Never
 	}
 	due := d.Due()
-	if due == core.Never || r.proposals.byID[d.proposalID] != nil || !r.mayPropose() || !r.node.Fits(core.MaxDutyBytes) {
+	if due == core.Never || r.proposals.byID[d.proposalID] != nil || !r.mayPropose() || !r.node.Fits(core.MaxLeaderTaskBytes) {
 		return core.Never
 	}
 	return due
@@ -115,7 +115,7 @@ func (r *Replica) answerQuestions(now core.Time) {
 		waiting := slices.DeleteFunc(d.questions[d.asked:], func(q question) bool {
 			result, ready := d.Answer(now, q.what)
 			if ready {
-				r.answer(Answer{Tag: q.tag, Result: result, Instance: r.applier.applied})
+				r.answer(Response{Tag: q.tag, Result: result, Instance: r.applier.applied})
 			}
 			return ready
 		})
@@ -137,7 +137,7 @@ func (r *Replica) questionsDue() core.Time {
 
 func (r *Replica) failQuestions(err error) {
 	for _, q := range r.duties.questions {
-		r.answer(Answer{Tag: q.tag, Err: err})
+		r.answer(Response{Tag: q.tag, Err: err})
 	}
 	r.duties.questions = nil
 	r.duties.asked = 0

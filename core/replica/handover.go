@@ -28,12 +28,12 @@ func (r *Replica) HandOver(now core.Time, to string, tag any) {
 	if to != "" {
 		seat = r.node.SeatOf(to)
 		if seat == core.NoSeat {
-			r.answer(Answer{Tag: tag, Err: fmt.Errorf("no node is called %q", to)})
+			r.answer(Response{Tag: tag, Err: fmt.Errorf("no node is called %q", to)})
 			return
 		}
 	}
 	r.tryHandOver(now, &handOver{to: seat, deadline: now.Add(r.handOverTimeout()),
-		onDone: func(_ core.Time, err error) { r.answer(Answer{Tag: tag, Err: err}) }})
+		onDone: func(_ core.Time, err error) { r.answer(Response{Tag: tag, Err: err}) }})
 }
 
 // Master returns the seat of the master as far as this node knows, or core.NoSeat.
@@ -52,7 +52,7 @@ type drop struct {
 // left. On any other node it does nothing.
 func (r *Replica) DropMaster(now core.Time, tag any) {
 	if r.node.Role() != core.RoleMaster {
-		r.answer(Answer{Tag: tag})
+		r.answer(Response{Tag: tag})
 		return
 	}
 	r.tryHandOver(now, &handOver{to: core.NoSeat, temporary: true, deadline: now.Add(r.handOverTimeout()), onDone: func(now core.Time, err error) {
@@ -68,7 +68,7 @@ func (r *Replica) answerDrops(now core.Time) {
 	r.orders.drops = slices.DeleteFunc(r.orders.drops, func(d drop) bool {
 		over := now >= d.deadline || r.node.Master() != core.NoSeat && r.node.Commit() > d.commit
 		if over {
-			r.answer(Answer{Tag: d.tag})
+			r.answer(Response{Tag: d.tag})
 		}
 		return over
 	})

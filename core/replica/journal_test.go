@@ -341,7 +341,7 @@ func (j *journal) Reset(label string) error {
 
 func (j *journal) Close() error { return nil }
 
-func (*journal) Duties() core.Duties { return noDuties{} }
+func (*journal) LeaderTasks() core.LeaderTasks { return noDuties{} }
 
 type noDuties struct{}
 

@@ -16,7 +16,7 @@ func fill[T any](t *testing.T, limit int, queue *[]T) {
 
 // answerOf returns what the node answers at once to a request.
 func (b *bench) answerOf(k int, tag any) error {
-	for _, a := range b.nodes[k].output.Answers {
+	for _, a := range b.nodes[k].output.Responses {
 		if a.Tag == tag {
 			return a.Err
 		}
@@ -89,7 +89,7 @@ func TestReplica_NoUpdateWaitsLongerThanALeaseForThePipeline(t *testing.T) {
 	require.LessOrEqual(t, r.nextWake(), due)
 	r.Submit(Request{Update: []byte("v"), Tag: "behind it"})
 	r.failLateQueue(due.Add(-1))
-	require.Empty(t, r.output.Answers)
+	require.Empty(t, r.output.Responses)
 	r.failLateQueue(due)
 	require.ErrorIs(t, b.answerOf(m, "update"), ErrBusy)
 	require.ErrorIs(t, b.answerOf(m, "behind it"), ErrBusy)
@@ -109,7 +109,7 @@ func TestReplica_NoReadWaitsLongerThanTwoLeases(t *testing.T) {
 	require.LessOrEqual(t, r.nextWake(), due)
 	r.leaseReads = append(r.leaseReads, "second")
 	r.failLateReads(due.Add(-1))
-	require.Empty(t, r.output.Answers)
+	require.Empty(t, r.output.Responses)
 	r.failLateReads(due)
 	require.ErrorIs(t, b.answerOf(m, "first"), ErrBusy)
 	require.ErrorIs(t, b.answerOf(m, "second"), ErrBusy)
@@ -235,7 +235,7 @@ func TestReplica_AProposedUpdateIsAnsweredInTime(t *testing.T) {
 	r.failLateProposals(due - 1)
 	require.Equal(t, due, r.proposalsDue())
 	r.failLateProposals(due)
-	require.ErrorIs(t, r.output.Answers[len(r.output.Answers)-1].Err, ErrOutcomeUnknown)
+	require.ErrorIs(t, r.output.Responses[len(r.output.Responses)-1].Err, ErrOutcomeUnknown)
 	require.Equal(t, core.Never, r.proposalsDue())
 }
 
@@ -248,7 +248,7 @@ func TestReplica_AnEntryOfAnotherBallotLeavesTheOutcomeUnknown(t *testing.T) {
 		r.proposals.byID[1] = &proposal{tags: []any{"a"}}
 		r.proposals.assignInstance(proposed)
 		r.answerProposal(&appliedInstance{instance: 9, ballot: core.Ballot{Round: round, Member: 1}, results: []Result{"locked"}})
-		got := r.output.Answers[len(r.output.Answers)-1]
+		got := r.output.Responses[len(r.output.Responses)-1]
 		require.Equal(t, round == 4, got.Err == nil, "%v", got)
 		require.Empty(t, r.proposals.byInstance)
 	}

@@ -165,7 +165,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r := &Replica{cfg: cfg, node: node, disk: d, log: log, sm: sm, recovery: opened.Report,
 		output: &Output{}, spareOutput: &Output{}, nodeWake: now, syncMarkerAt: core.Never}
 	r.proposals.init()
-	r.duties.Duties = sm.Duties()
+	r.duties.LeaderTasks = sm.LeaderTasks()
 	r.duties.observeApplied(now)
 	r.applier = applier{commit: node.Commit(), applied: sm.Applied()}
 	r.checkpointer.init(sm, now)

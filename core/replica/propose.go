@@ -102,31 +102,31 @@ func (ps *proposals) oldest() *proposal {
 // Submit takes in a client's update; its Answer comes out of a Flush.
 func (r *Replica) Submit(req Request) {
 	if r.cfg.ReadOnly {
-		r.answer(Answer{Tag: req.Tag, Err: ErrReadOnly})
+		r.answer(Response{Tag: req.Tag, Err: ErrReadOnly})
 		return
 	}
 	if !r.node.AcceptsRequests() {
-		r.answer(Answer{Tag: req.Tag, Err: ErrNotMaster})
+		r.answer(Response{Tag: req.Tag, Err: ErrNotMaster})
 		return
 	}
 	if req.Err != nil {
-		r.answer(Answer{Tag: req.Tag, Err: req.Err})
+		r.answer(Response{Tag: req.Tag, Err: req.Err})
 		return
 	}
 	if version, _ := r.node.Version(); version < req.NeedsVersion {
-		r.answer(Answer{Tag: req.Tag, Err: ErrOldVersion})
+		r.answer(Response{Tag: req.Tag, Err: ErrOldVersion})
 		return
 	}
 	if err := r.checkCalls(req.Functions); err != nil {
-		r.answer(Answer{Tag: req.Tag, Err: err})
+		r.answer(Response{Tag: req.Tag, Err: err})
 		return
 	}
 	if r.space.low && r.sm.Grows(req.Update) {
-		r.answer(Answer{Tag: req.Tag, Err: ErrDiskFull})
+		r.answer(Response{Tag: req.Tag, Err: ErrDiskFull})
 		return
 	}
 	if !r.queue.push(req, &r.cfg.Limits) {
-		r.answer(Answer{Tag: req.Tag, Err: ErrBusy})
+		r.answer(Response{Tag: req.Tag, Err: ErrBusy})
 	}
 }
 
@@ -212,7 +212,7 @@ func (r *Replica) proposalsDue() core.Time {
 // failQueue answers every update that was not proposed.
 func (r *Replica) failQueue(err error) {
 	for _, req := range r.queue.requests {
-		r.answer(Answer{Tag: req.Tag, Err: err})
+		r.answer(Response{Tag: req.Tag, Err: err})
 	}
 	clear(r.queue.requests)
 	r.queue.requests = r.queue.requests[:0]
@@ -263,7 +263,7 @@ func (r *Replica) failProposal(prop *proposal, err error) {
 		return
 	}
 	for _, tag := range prop.tags {
-		r.answer(Answer{Tag: tag, Err: err})
+		r.answer(Response{Tag: tag, Err: err})
 	}
 }
 

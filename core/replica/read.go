@@ -7,11 +7,11 @@ import "github.com/openvstorage/arakoon-go/core"
 func (r *Replica) Read(tag any) {
 	switch {
 	case !r.node.AcceptsRequests():
-		r.answer(Answer{Tag: tag, Err: ErrNotMaster})
+		r.answer(Response{Tag: tag, Err: ErrNotMaster})
 	case !r.readable():
-		r.answer(Answer{Tag: tag, Err: ErrNoView})
+		r.answer(Response{Tag: tag, Err: ErrNoView})
 	case len(r.leaseReads) >= r.cfg.Limits.Reads:
-		r.answer(Answer{Tag: tag, Err: ErrBusy})
+		r.answer(Response{Tag: tag, Err: ErrBusy})
 	default:
 		r.leaseReads = append(r.leaseReads, tag)
 	}
@@ -21,11 +21,11 @@ func (r *Replica) Read(tag any) {
 // answered with this node's newest view, master or not.
 func (r *Replica) ReadLocal(tag any) {
 	if !r.readable() {
-		r.answer(Answer{Tag: tag, Err: ErrNoView})
+		r.answer(Response{Tag: tag, Err: ErrNoView})
 		return
 	}
 	if len(r.localReads) >= r.cfg.Limits.Reads {
-		r.answer(Answer{Tag: tag, Err: ErrBusy})
+		r.answer(Response{Tag: tag, Err: ErrBusy})
 		return
 	}
 	r.localReads = append(r.localReads, tag)
@@ -51,7 +51,7 @@ func (r *Replica) answerReads(now core.Time) {
 func (r *Replica) answerView(tags []any, view View) []any {
 	for _, tag := range tags {
 		view.Retain() // can't fail: the applier holds a reference
-		r.answer(Answer{Tag: tag, View: view, Instance: r.applier.applied})
+		r.answer(Response{Tag: tag, View: view, Instance: r.applier.applied})
 	}
 	clear(tags)
 	return tags[:0]
@@ -138,7 +138,7 @@ func (r *Replica) readsDue() core.Time {
 // failLeaseReads answers every linearizable read that waits for a lease.
 func (r *Replica) failLeaseReads(err error) {
 	for _, tag := range r.leaseReads {
-		r.answer(Answer{Tag: tag, Err: err})
+		r.answer(Response{Tag: tag, Err: err})
 	}
 	clear(r.leaseReads)
 	r.leaseReads = r.leaseReads[:0]
@@ -147,7 +147,7 @@ func (r *Replica) failLeaseReads(err error) {
 // failReads refuses all waiting reads, because the state is not readable.
 func (r *Replica) failReads() {
 	for _, tag := range r.localReads {
-		r.answer(Answer{Tag: tag, Err: ErrNoView})
+		r.answer(Response{Tag: tag, Err: ErrNoView})
 	}
 	clear(r.localReads)
 	r.localReads = r.localReads[:0]

@@ -166,10 +166,10 @@ func (o *Output) reset() {
 	o.Peers = nil
 	clear(o.Send)
 	clear(o.Jobs)
-	clear(o.Answers)
+	clear(o.Responses)
 	o.Send = o.Send[:0]
 	o.Jobs = o.Jobs[:0]
-	o.Answers = o.Answers[:0]
+	o.Responses = o.Responses[:0]
 }
 
 // step is the effect loop: one input into the node, its effects into the log,
@@ -261,7 +261,7 @@ func (r *Replica) startJob(kind JobKind, run func(), finish func(core.Time)) {
 	r.output.Jobs = append(r.output.Jobs, &Job{Kind: kind, run: run, finish: finish})
 }
 
-func (r *Replica) answer(a Answer) { r.output.Answers = append(r.output.Answers, a) }
+func (r *Replica) answer(a Response) { r.output.Responses = append(r.output.Responses, a) }
 
 // quiescing reports whether the running jobs must drain, because the store is about to be
 // replaced by a snapshot or set aside.

@@ -23,7 +23,7 @@ type bench struct {
 	sms     []*journal
 	wakes   []core.Time
 	mail    []core.Envelope
-	answers map[any]Answer
+	answers map[any]Response
 	jobs    [][]*Job // held back per node while hold is set
 	hold    []bool
 	// progress counts the steps of long requests.
@@ -33,7 +33,7 @@ type bench struct {
 }
 
 func newBench(t *testing.T, size int, options ...func(*bench)) *bench {
-	b := &bench{t: t, now: 1, answers: map[any]Answer{}, progress: map[any]int{}, configure: func(int, *Config) {}}
+	b := &bench{t: t, now: 1, answers: map[any]Response{}, progress: map[any]int{}, configure: func(int, *Config) {}}
 	for _, o := range options {
 		o(b)
 	}
@@ -100,7 +100,7 @@ func (b *bench) flush(k int) {
 		require.NoError(b.t, out.Fatal)
 		require.True(b.t, r.node.AcceptsRequests() || len(r.queue.requests)+len(r.leaseReads) == 0, "who doesn't lead answers at once: the next turn may be far")
 		b.mail = append(b.mail, out.Send...)
-		for _, a := range out.Answers {
+		for _, a := range out.Responses {
 			if a.Progress != nil {
 				b.progress[a.Tag]++
 				continue
@@ -185,7 +185,7 @@ func (b *bench) elect() int {
 	return b.master()
 }
 
-func (b *bench) submit(k int, update string) Answer {
+func (b *bench) submit(k int, update string) Response {
 	b.nodes[k].Submit(Request{Update: []byte(update), Tag: update})
 	b.until("an answer to "+update, func() bool { _, ok := b.answers[update]; return ok })
 	return b.answers[update]

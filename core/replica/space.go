@@ -76,7 +76,7 @@ func (r *Replica) tickSpace(now core.Time) {
 		log, err = r.disk.Free()
 		store, err2 = r.sm.Free()
 	}
-	r.startJob(JobUpkeep, run, func(now core.Time) {
+	r.startJob(JobMaintenance, run, func(now core.Time) {
 		s.busy = false
 		if err == nil && err2 == nil {
 			s.logFree = log

@@ -65,7 +65,7 @@ func TestReplica_AStopDoesNotWaitForCheckpointsThatFreeSpace(t *testing.T) {
 	b.hold[m] = true
 	for range 2000 {
 		b.turn()
-		b.runHeld(m, JobUpkeep)
+		b.runHeld(m, JobMaintenance)
 	}
 	require.NotEmpty(t, b.nodes[m].orders.checkpoints, "room is looked for")
 	b.nodes[m].Stop(b.now, "stop")

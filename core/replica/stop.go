@@ -23,7 +23,7 @@ type stopping struct {
 // says that the host may close; it needn't wait for it.
 func (r *Replica) Stop(now core.Time, tag any) {
 	if r.stopping.begun {
-		r.answer(Answer{Tag: tag})
+		r.answer(Response{Tag: tag})
 		return
 	}
 	r.stopping = stopping{begun: true, tag: tag, successorDeadline: core.Never}
@@ -89,7 +89,7 @@ func (r *Replica) finishStop() {
 		return
 	}
 	if r.rebuilding {
-		r.answer(Answer{Tag: r.stopping.tag})
+		r.answer(Response{Tag: r.stopping.tag})
 		return
 	}
 	r.Checkpoint(r.stopping.tag)

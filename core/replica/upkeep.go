@@ -103,13 +103,13 @@ func (r *Replica) startUpkeep(now core.Time) {
 		r.finishCollapse()
 	}
 	// The end of a collapse changes both arguments, so they are computed after it.
-	j := r.log.NextUpkeep(r.logNeededFrom(now), r.retention())
+	j := r.log.NextMaintenance(r.logNeededFrom(now), r.retention())
 	if j == nil {
 		r.finishCollapse()
 		return
 	}
 	u.busy = true
-	r.startJob(JobUpkeep, j.Run, func(now core.Time) { r.finishUpkeep(now, j) })
+	r.startJob(JobMaintenance, j.Run, func(now core.Time) { r.finishUpkeep(now, j) })
 }
 
 // retention is how much of the log stays below logNeededFrom. An operator's collapse or a
@@ -124,11 +124,11 @@ func (r *Replica) retention() tlog.Retention {
 	return r.cfg.Retention
 }
 
-func (r *Replica) finishUpkeep(now core.Time, j *tlog.UpkeepJob) {
+func (r *Replica) finishUpkeep(now core.Time, j *tlog.MaintenanceJob) {
 	u := &r.upkeep
 	u.busy = false
 	u.done++
-	_, err := r.log.FinishUpkeep(j)
+	_, err := r.log.FinishMaintenance(j)
 	if err != nil {
 		u.lastError = err.Error()
 		u.dueAt = now.Add(upkeepEvery)

@@ -321,7 +321,7 @@ func TestReplica_ADiskThatFillsUnderLoadIsNoticedInTime(t *testing.T) {
 	}
 	require.True(t, b.nodes[0].applier.busy)
 	b.pass(2 * spaceEvery)
-	b.runHeld(0, JobUpkeep)
+	b.runHeld(0, JobMaintenance)
 	require.False(t, b.nodes[0].space.low, "the state machine can't be asked what it needs")
 	b.runHeld(0, JobApply)
 	require.True(t, b.nodes[0].space.low)

@@ -7,7 +7,7 @@
 //	   │        (one batch = one sync)   │
 //	   └─> cache ──Cached──> peers       └─> 003.tlog  header | batch | batch | …
 //	                 NextRead/ReadJob <────────┤
-//	                                     001.tlx 002.tlog <── NextUpkeep/UpkeepJob
+//	                                     001.tlx 002.tlog <── NextMaintenance/MaintenanceJob
 //
 // The owner appends in memory and asks for jobs; a job does the I/O on any goroutine. At most
 // one sync is in flight, so a crash can tear only the last batch. At most one upkeep job runs

@@ -8,7 +8,7 @@ import (
 )
 
 // Why a log is refused; test with errors.Is. Each comes wrapped in a sentence
-// that has a number (docs/operations.md lists them), says what was found and what to do next.
+// that has a number (docs/operations/recovery.md lists them), says what was found and what to do next.
 var (
 	// ErrForeign: the directory belongs to another node or cluster, or to the
 	// OCaml Arakoon.

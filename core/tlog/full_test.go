@@ -239,10 +239,10 @@ func TestAStartOnAFullDiskTrustsNoPageCache(t *testing.T) {
 	o.Preallocate, o.Compress, o.Reserve = 0, false, 16*pageBytes
 	l := filled(t, d, o, 9)
 	require.Equal(t, []string{"reserve 0"}, lookAfter(t, l, 1, Retention{}))
-	j := l.NextUpkeep(5, Retention{})
+	j := l.NextMaintenance(5, Retention{})
 	d.FailSyncAs(1, simdisk.SyncKeeps, func(simdisk.Op) bool { return true })
 	j.Run()
-	_, err := l.FinishUpkeep(j)
+	_, err := l.FinishMaintenance(j)
 	require.Error(t, err)
 	require.NoError(t, l.Close())
 	d.Crash()

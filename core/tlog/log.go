@@ -51,7 +51,7 @@ type Options struct {
 	// nil, the checkpoint is taken to be this log's.
 	Owner core.Incarnation
 	Keep  func(cluster core.Incarnation) error
-	// Compress lets NextUpkeep compress older segments.
+	// Compress lets NextMaintenance compress older segments.
 	Compress bool
 	// Reserve is the size of a file that is removed when the disk is full, so that
 	// a start, promises and votes still find space; bytes, 0: none.

@@ -150,7 +150,7 @@ func (z *zeroFile) open(d disk.Disk, dir string) (disk.File, error) {
 const leaveSegments = 4
 
 // nextZeros plans the next slice of the reserve, and then of the next segment.
-func (l *Log) nextZeros(j *UpkeepJob) bool {
+func (l *Log) nextZeros(j *MaintenanceJob) bool {
 	u := &l.upkeep
 	if u.zeros == nil {
 		slice := l.opts.stepBytes(sliceBytes)
@@ -169,10 +169,10 @@ func (l *Log) nextZeros(j *UpkeepJob) bool {
 	if u.zeros == nil {
 		return false
 	}
-	j.kind = UpkeepAhead
+	j.kind = MaintenancePreallocate
 	j.zeros = u.zeros
 	if u.zeros.name == reserveName {
-		j.kind = UpkeepReserve
+		j.kind = MaintenanceReserve
 	}
 	return true
 }
@@ -187,9 +187,9 @@ func (l *Log) aheadBytes() int64 {
 }
 
 // finishZeros records that a file of zeros is complete.
-func (l *Log) finishZeros(kind UpkeepKind) {
+func (l *Log) finishZeros(kind MaintenanceKind) {
 	l.upkeep.zeros = nil
-	if kind == UpkeepReserve {
+	if kind == MaintenanceReserve {
 		l.space.hasReserve = true
 		l.space.full = false
 	} else {

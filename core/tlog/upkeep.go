@@ -20,27 +20,27 @@ type Retention struct {
 // DefaultRetention is what production keeps.
 var DefaultRetention = Retention{Bytes: 1 << 30}
 
-// UpkeepKind says what a piece of upkeep does.
-type UpkeepKind uint8
+// MaintenanceKind says what a piece of upkeep does.
+type MaintenanceKind uint8
 
 // The kinds of upkeep.
 const (
-	UpkeepClear    UpkeepKind = 1 + iota // gives half-made files back to a full disk
-	UpkeepRemove                         // removes the oldest segment
-	UpkeepReserve                        // makes the reserve
-	UpkeepAhead                          // writes the next segment's zeros
-	UpkeepCompress                       // compresses a segment
+	MaintenanceClear       MaintenanceKind = 1 + iota // gives half-made files back to a full disk
+	MaintenanceRemove                                 // removes the oldest segment
+	MaintenanceReserve                                // makes the reserve
+	MaintenancePreallocate                            // writes the next segment's zeros
+	MaintenanceCompress                               // compresses a segment
 )
 
 var upkeepNames = [...]string{"", "clear", "remove", "reserve", "ahead", "compress"}
 
 // String returns the kind as one word.
-func (k UpkeepKind) String() string { return upkeepNames[k] }
+func (k MaintenanceKind) String() string { return upkeepNames[k] }
 
-// UpkeepReport says what a piece of upkeep did.
-type UpkeepReport struct {
-	Kind    UpkeepKind
-	Segment uint64 // of UpkeepRemove and UpkeepCompress
+// MaintenanceReport says what a piece of upkeep did.
+type MaintenanceReport struct {
+	Kind    MaintenanceKind
+	Segment uint64 // of MaintenanceRemove and MaintenanceCompress
 	// Done of Total bytes of what is being made or compressed are through; the
 	// whole is finished when they are equal.
 	Done, Total int64
@@ -48,24 +48,24 @@ type UpkeepReport struct {
 }
 
 // String returns the report as one line for the node's log.
-func (r UpkeepReport) String() string {
+func (r MaintenanceReport) String() string {
 	if r.Segment != 0 {
 		return fmt.Sprintf("%v %03d: %d of %d bytes, freed %d", r.Kind, r.Segment, r.Done, r.Total, r.Freed)
 	}
 	return fmt.Sprintf("%v: %d of %d bytes, freed %d", r.Kind, r.Done, r.Total, r.Freed)
 }
 
-// UpkeepJob is one bounded piece of background work. Run it on any goroutine,
+// MaintenanceJob is one bounded piece of background work. Run it on any goroutine,
 // beside appends, syncs, installs and reads.
-type UpkeepJob struct {
+type MaintenanceJob struct {
 	d    disk.Disk
 	dir  string
-	kind UpkeepKind
+	kind MaintenanceKind
 
-	manifest manifest     // UpkeepRemove
-	number   uint64       // UpkeepRemove
-	compress *compression // UpkeepCompress
-	zeros    *zeroFile    // UpkeepReserve, UpkeepAhead
+	manifest manifest     // MaintenanceRemove
+	number   uint64       // MaintenanceRemove
+	compress *compression // MaintenanceCompress
+	zeros    *zeroFile    // MaintenanceReserve, MaintenancePreallocate
 
 	done bool // the whole is finished
 	err  error
@@ -74,8 +74,8 @@ type UpkeepJob struct {
 
 // upkeep is what the owner knows of its background work.
 type upkeep struct {
-	job            *UpkeepJob // in flight; nil: none
-	serial         uint64     // of BASE, as last written
+	job            *MaintenanceJob // in flight; nil: none
+	serial         uint64          // of BASE, as last written
 	compress       *compression
 	zeros          *zeroFile
 	removeTemps    bool     // temporary files must be removed first
@@ -84,21 +84,21 @@ type upkeep struct {
 	uncompressible []uint64 // segments whose compression failed
 }
 
-// NextUpkeep hands out the next piece of background work; nil: nothing to do now.
+// NextMaintenance hands out the next piece of background work; nil: nothing to do now.
 // One is in flight at a time. keep is the lowest instance that is still needed: the older
 // of the two checkpoints that a restart may find, a peer that is being fed. Only
 // segments all of whose entries are below keep are removed, one at a time from the
 // oldest and as far as retention allows, or compressed. Never the newest, and never
 // one whose damage this node must not forget.
-func (l *Log) NextUpkeep(keep core.Instance, retain Retention) *UpkeepJob {
+func (l *Log) NextMaintenance(keep core.Instance, retain Retention) *MaintenanceJob {
 	u := &l.upkeep
 	if u.job != nil || u.broken || l.failed {
 		return nil
 	}
-	j := &UpkeepJob{d: l.d, dir: l.opts.Dir}
+	j := &MaintenanceJob{d: l.d, dir: l.opts.Dir}
 	switch {
 	case u.removeTemps:
-		j.kind = UpkeepClear
+		j.kind = MaintenanceClear
 	case l.nextRemove(j, keep, retain):
 	case l.nextZeros(j):
 	case l.nextCompress(j, keep):
@@ -110,7 +110,7 @@ func (l *Log) NextUpkeep(keep core.Instance, retain Retention) *UpkeepJob {
 }
 
 // nextRemove plans the removal of the oldest segment.
-func (l *Log) nextRemove(j *UpkeepJob, keep core.Instance, retain Retention) bool {
+func (l *Log) nextRemove(j *MaintenanceJob, keep core.Instance, retain Retention) bool {
 	if !l.segments[0].superseded && !l.removable(keep, retain) {
 		return false
 	}
@@ -119,7 +119,7 @@ func (l *Log) nextRemove(j *UpkeepJob, keep core.Instance, retain Retention) boo
 	if !s.superseded {
 		base = max(base, s.max+1)
 	}
-	j.kind = UpkeepRemove
+	j.kind = MaintenanceRemove
 	j.number = s.number
 	j.manifest = manifest{incarnation: l.incarnation, serial: l.upkeep.serial + 1, oldest: l.segments[1].number, base: base}
 	return true
@@ -172,7 +172,7 @@ func (l *Log) Collapsible(keep core.Instance, leave int) int {
 }
 
 // nextCompress plans the next slice of a compression.
-func (l *Log) nextCompress(j *UpkeepJob, keep core.Instance) bool {
+func (l *Log) nextCompress(j *MaintenanceJob, keep core.Instance) bool {
 	u := &l.upkeep
 	if !l.opts.Compress {
 		return false
@@ -190,7 +190,7 @@ func (l *Log) nextCompress(j *UpkeepJob, keep core.Instance) bool {
 	if u.compress == nil {
 		return false
 	}
-	j.kind = UpkeepCompress
+	j.kind = MaintenanceCompress
 	j.compress = u.compress
 	return true
 }
@@ -202,21 +202,21 @@ func (l *Log) hasSpace(bytes int64) bool {
 }
 
 // Run does the work.
-func (j *UpkeepJob) Run() {
+func (j *MaintenanceJob) Run() {
 	j.ran = true
 	switch j.kind {
-	case UpkeepClear:
+	case MaintenanceClear:
 		j.done = true
 		j.err = removeAll(j.d, j.dir, compressedTemp, reserveTemp, aheadTemp)
-	case UpkeepRemove:
+	case MaintenanceRemove:
 		j.done = true
 		j.err = writeManifest(j.d, j.dir, &j.manifest)
 		if j.err == nil {
 			j.err = removeAll(j.d, j.dir, segmentName(j.number), compressedName(j.number))
 		}
-	case UpkeepReserve, UpkeepAhead:
+	case MaintenanceReserve, MaintenancePreallocate:
 		j.done, j.err = j.zeros.run(j.d, j.dir)
-	case UpkeepCompress:
+	case MaintenanceCompress:
 		j.done, j.err = j.compress.run(j.d, j.dir)
 	default:
 		assertf("upkeep of kind %d", j.kind)
@@ -233,24 +233,24 @@ func removeAll(d disk.Disk, dir string, names ...string) error {
 	return nil
 }
 
-// FinishUpkeep takes a job back and says what it did. An error is not fatal: what
+// FinishMaintenance takes a job back and says what it did. An error is not fatal: what
 // was half made is given up. After ErrNoSpace it is tried again when there is more
 // space, after anything else not by this process.
-func (l *Log) FinishUpkeep(j *UpkeepJob) (done UpkeepReport, err error) {
+func (l *Log) FinishMaintenance(j *MaintenanceJob) (done MaintenanceReport, err error) {
 	u := &l.upkeep
 	if u.job != j || !j.ran {
 		assertf("an upkeep job came back that isn't out, or didn't run")
 	}
 	u.job = nil
-	done = UpkeepReport{Kind: j.kind, Segment: j.number}
+	done = MaintenanceReport{Kind: j.kind, Segment: j.number}
 	switch {
 	case j.err != nil:
 		return done, l.upkeepFailed(j)
-	case j.kind == UpkeepRemove:
+	case j.kind == MaintenanceRemove:
 		l.finishRemove(&done, j)
-	case j.kind == UpkeepCompress:
+	case j.kind == MaintenanceCompress:
 		l.finishCompress(&done, j)
-	case j.kind == UpkeepClear:
+	case j.kind == MaintenanceClear:
 		u.removeTemps = false
 	default:
 		done.Done = j.zeros.written
@@ -265,11 +265,11 @@ func (l *Log) FinishUpkeep(j *UpkeepJob) (done UpkeepReport, err error) {
 // removing reports whether a job is in flight that removes a segment.
 func (l *Log) removing(number uint64) bool {
 	j := l.upkeep.job
-	return j != nil && j.kind == UpkeepRemove && j.number == number
+	return j != nil && j.kind == MaintenanceRemove && j.number == number
 }
 
 // finishRemove forgets the oldest segment, which a job has removed.
-func (l *Log) finishRemove(done *UpkeepReport, j *UpkeepJob) {
+func (l *Log) finishRemove(done *MaintenanceReport, j *MaintenanceJob) {
 	s := l.segments[0]
 	if s.number != j.number {
 		assertf("segment %d was removed, the oldest is %d", j.number, s.number)
@@ -291,7 +291,7 @@ func (l *Log) finishRemove(done *UpkeepReport, j *UpkeepJob) {
 }
 
 // finishCompress records that a job has compressed a slice of a segment.
-func (l *Log) finishCompress(done *UpkeepReport, j *UpkeepJob) {
+func (l *Log) finishCompress(done *MaintenanceReport, j *MaintenanceJob) {
 	c := j.compress
 	done.Segment = c.number
 	done.Total = c.rawBytes
@@ -309,17 +309,17 @@ func (l *Log) finishCompress(done *UpkeepReport, j *UpkeepJob) {
 }
 
 // upkeepFailed abandons the work of a failed job, and decides which upkeep may still run.
-func (l *Log) upkeepFailed(j *UpkeepJob) error {
+func (l *Log) upkeepFailed(j *MaintenanceJob) error {
 	u := &l.upkeep
 	u.compress = nil
 	u.zeros = nil
 	switch {
 	case isNoSpace(j.err):
 		free, _ := l.d.Free() // where the disk doesn't tell, nothing more is made
-		u.removeTemps = j.kind != UpkeepClear
+		u.removeTemps = j.kind != MaintenanceClear
 		u.needFree = free + uint64(l.opts.TLogMaxSize)
 		return fmt.Errorf("%w: upkeep (%v): %w", ErrNoSpace, j.kind, j.err)
-	case j.kind == UpkeepCompress && !errors.As(j.err, new(syncError)):
+	case j.kind == MaintenanceCompress && !errors.As(j.err, new(syncError)):
 		u.uncompressible = append(u.uncompressible, j.compress.number)
 		u.removeTemps = true
 	default:

@@ -15,7 +15,7 @@ import (
 func TestLifeWithUpkeep(t *testing.T) {
 	w := newWorld(simdisk.NewMem(0), upkeepOptions())
 	require.NoError(t, w.runLife())
-	for kind := UpkeepRemove; kind <= UpkeepCompress; kind++ {
+	for kind := MaintenanceRemove; kind <= MaintenanceCompress; kind++ {
 		require.NotZero(t, w.did[kind], "%v", kind)
 	}
 	require.NoError(t, w.l.Close())

@@ -30,10 +30,10 @@ func filled(t testing.TB, d disk.Disk, o Options, n int) *Log {
 // look runs upkeep until there is none left, and returns what it did.
 func lookAfter(t testing.TB, l *Log, keep core.Instance, retain Retention) (did []string) {
 	t.Helper()
-	for j := l.NextUpkeep(keep, retain); j != nil; j = l.NextUpkeep(keep, retain) {
-		require.Nil(t, l.NextUpkeep(keep, retain), "one at a time")
+	for j := l.NextMaintenance(keep, retain); j != nil; j = l.NextMaintenance(keep, retain) {
+		require.Nil(t, l.NextMaintenance(keep, retain), "one at a time")
 		j.Run()
-		report, err := l.FinishUpkeep(j)
+		report, err := l.FinishMaintenance(j)
 		require.NoError(t, err)
 		if report.Done == report.Total {
 			did = append(did, strings.TrimSpace(fmt.Sprintf("%v %d", report.Kind, report.Segment)))
@@ -100,11 +100,11 @@ func TestASegmentIsRemovedDuringItsCompression(t *testing.T) {
 	for i := 1; i <= 12; i++ {
 		appendSync(t, l, core.Position(i), promised(1, i-1), accepted(i, 1, strings.Repeat("v", 2*pageBytes)))
 	}
-	j := l.NextUpkeep(9, Retention{Bytes: 1 << 30})
+	j := l.NextMaintenance(9, Retention{Bytes: 1 << 30})
 	j.Run()
-	report, err := l.FinishUpkeep(j)
+	report, err := l.FinishMaintenance(j)
 	require.NoError(t, err)
-	require.Equal(t, UpkeepCompress, report.Kind)
+	require.Equal(t, MaintenanceCompress, report.Kind)
 	require.Less(t, report.Done, report.Total)
 	require.Equal(t, []string{"remove 1", "clear 0", "compress 2"}, lookAfter(t, l, 9, Retention{Segments: 2}))
 	require.Equal(t, []string{"002.tlx", "003.tlog", "BASE"}, names(d))
@@ -122,19 +122,19 @@ func TestTemporaryFilesAreRemovedTogether(t *testing.T) {
 			appendSync(t, l, core.Position(next), promised(1, next-1), accepted(next, 1, strings.Repeat("v", 2*pageBytes)))
 		}
 	}
-	slice := func(kind UpkeepKind) {
-		j := l.NextUpkeep(core.Instance(next), Retention{Bytes: 1 << 30})
+	slice := func(kind MaintenanceKind) {
+		j := l.NextMaintenance(core.Instance(next), Retention{Bytes: 1 << 30})
 		j.Run()
-		report, err := l.FinishUpkeep(j)
+		report, err := l.FinishMaintenance(j)
 		require.NoError(t, err)
 		require.Equal(t, kind, report.Kind)
 		require.Less(t, report.Done, report.Total)
 	}
 	add(3)
 	lookAfter(t, l, 0, Retention{Bytes: 1 << 30})
-	slice(UpkeepCompress)
+	slice(MaintenanceCompress)
 	add(4)
-	slice(UpkeepAhead)
+	slice(MaintenancePreallocate)
 	require.Equal(t, []string{"remove 1", "clear 0"}, lookAfter(t, l, core.Instance(next), Retention{Segments: 3})[:2])
 	require.Contains(t, names(d), aheadName)
 }
@@ -169,7 +169,7 @@ func TestAReadThatMeetsARemoval(t *testing.T) {
 func TestAReadThatMeetsARemovalUnderWay(t *testing.T) {
 	l := filled(t, simdisk.NewMem(0), plain(), 14)
 	low := l.NextRead(1, 3, 100)
-	l.NextUpkeep(4, Retention{}).Run()
+	l.NextMaintenance(4, Retention{}).Run()
 	low.Run()
 	_, err := l.FinishRead(low)
 	require.ErrorIs(t, err, ErrCollapsed)
@@ -236,11 +236,11 @@ func TestCompressingAWrongByteReplacesNothing(t *testing.T) {
 		require.NoError(t, d.Flip(path, off, 1))
 		var err error
 		for done := false; !done && err == nil; {
-			j := l.NextUpkeep(14, Retention{Segments: 99})
-			require.Equal(t, UpkeepCompress, j.kind)
+			j := l.NextMaintenance(14, Retention{Segments: 99})
+			require.Equal(t, MaintenanceCompress, j.kind)
 			j.Run()
 			done = j.done
-			_, err = l.FinishUpkeep(j)
+			_, err = l.FinishMaintenance(j)
 		}
 		if err != nil {
 			require.ErrorIs(t, err, ErrDamaged)
@@ -654,10 +654,10 @@ func TestJobsBesideEachOther(t *testing.T) {
 				syncing, durable = false, core.Instance(p)
 			})
 		}
-		if j := l.NextUpkeep(max(durable, 20)-19, Retention{Segments: 4}); j != nil && !keeping {
+		if j := l.NextMaintenance(max(durable, 20)-19, Retention{Segments: 4}); j != nil && !keeping {
 			keeping = true
 			run(j.Run, func() {
-				_, err := l.FinishUpkeep(j)
+				_, err := l.FinishMaintenance(j)
 				require.NoError(t, err)
 				keeping = false
 				pieces++
@@ -741,9 +741,9 @@ func TestAReadThatGoesAstrayOnce(t *testing.T) {
 			require.NoError(t, err, "read %d, %d bytes beside", n, shift)
 			require.Equal(t, []core.Entry{entry(14, 1, "value 14"), entry(15, 1, long)}, entries, "read %d, %d bytes beside", n, shift)
 			d.Misread(n%8+1, shift)
-			for j := l.NextUpkeep(15, Retention{Bytes: 1 << 30}); j != nil; j = l.NextUpkeep(15, Retention{Bytes: 1 << 30}) {
+			for j := l.NextMaintenance(15, Retention{Bytes: 1 << 30}); j != nil; j = l.NextMaintenance(15, Retention{Bytes: 1 << 30}) {
 				j.Run()
-				_, _ = l.FinishUpkeep(j) // it may leave a segment as it is
+				_, _ = l.FinishMaintenance(j) // it may leave a segment as it is
 			}
 			report, err := Verify(io.Discard, d, "log")
 			require.NoError(t, err)

@@ -30,11 +30,11 @@ type world struct {
 	allowed    core.Instance // the log may begin as late as here
 	told       core.Ballot   // promised in what told the log of a snapshot
 
-	did map[UpkeepKind]int // pieces of upkeep
+	did map[MaintenanceKind]int // pieces of upkeep
 }
 
 func newWorld(d *simdisk.Mem, o Options) *world {
-	return &world{d: d, o: o, allowed: 1, did: map[UpkeepKind]int{}}
+	return &world{d: d, o: o, allowed: 1, did: map[MaintenanceKind]int{}}
 }
 
 func (w *world) options() Options {
@@ -120,13 +120,13 @@ func (w *world) finish(j *SyncJob) error {
 // upkeep runs up to n pieces of background work.
 func (w *world) upkeep(n int, retain Retention) error {
 	for range n {
-		j := w.l.NextUpkeep(w.checkpoint+1, retain)
+		j := w.l.NextMaintenance(w.checkpoint+1, retain)
 		if j == nil {
 			return nil
 		}
 		w.allowed = max(w.allowed, j.manifest.base)
 		j.Run()
-		if _, err := w.l.FinishUpkeep(j); err != nil {
+		if _, err := w.l.FinishMaintenance(j); err != nil {
 			return err
 		}
 		w.did[j.kind]++

@@ -38,7 +38,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} runs, but has lost its vote'
-          description: 'Its disk is new, damaged or an older copy. Next: arakoon member ls says what it waits for; see "A dead disk".'
+          description: 'Its disk is new, damaged or an older copy. Next: arakoon member ls says what it waits for; see "Replace a failed disk" in docs/operations/membership.md.'
 
       # A rolling restart changes the master once per node at most.
       - alert: ArakoonMasterChangesOften
@@ -86,7 +86,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The disk of {{ $labels.node }} of {{ $labels.cluster }} has {{ $value | humanizePercentage }} free'
-          description: 'Next: arakoon node status {{ $labels.node }}; see "The disk is full".'
+          description: 'Next: arakoon node status {{ $labels.node }}; see "Full disk" in docs/operations/recovery.md.'
 
       - alert: ArakoonDiskFull
         expr: max without (name) (arakoon_alarms{name=~"disk_low|disk_full"}) == 1
@@ -94,7 +94,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} is out of disk space or inodes'
-          description: 'As master it refuses updates that need room. Next: df -h and df -i on its machine; see "The disk is full".'
+          description: 'As master it refuses updates that need room. Next: df -h and df -i on its machine; see "Full disk" in docs/operations/recovery.md.'
 
       - alert: ArakoonFileLost
         expr: arakoon_alarms{name="lost_file"} == 1
@@ -114,7 +114,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The data of {{ $labels.node }} of {{ $labels.cluster }} is damaged, or differed from that of the others'
-          description: 'Suspect its disk and its memory. Next: arakoon node status {{ $labels.node }}; see "A store or a log is damaged".'
+          description: 'Suspect its disk and its memory. Next: arakoon node status {{ $labels.node }}; see "Damaged store or log" in docs/operations/recovery.md.'
 
       - alert: ArakoonCertificate
         expr: arakoon_certificate_days_left and ignoring (name) arakoon_alarms{name="certificate"} == 1
@@ -122,7 +122,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The certificate of {{ $labels.node }} of {{ $labels.cluster }} expires soon ({{ $value | printf "%.0f" }} days left), or TLS with a peer fails'
-          description: 'Next: arakoon status says which; arakoon tls renew makes new ones. See "Roll a certificate" in docs/security.md.'
+          description: 'Next: arakoon status says which; arakoon tls renew makes new ones. See "Rotate certificates" in docs/operations/security.md.'
 
       - alert: ArakoonFileDescriptors
         expr: process_open_fds{job=~"arakoon.*"} / process_max_fds > 0.8

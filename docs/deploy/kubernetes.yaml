@@ -1,4 +1,4 @@
-# Three nodes under TLS. docs/install.md has the commands, and makes the Secret.
+# Three nodes under TLS. docs/getting-started/install.md has the commands, and makes the Secret.
 apiVersion: v1
 kind: Namespace
 metadata:

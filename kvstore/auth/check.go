@@ -98,7 +98,7 @@ func (c caller) update(u command.Update) (missing string) {
 		return c.sequence(u.Updates)
 	case command.UserFunction:
 		return c.prefix(command.RoleWrite, "")
-	case command.Nop, command.Revised: // the store looks into the latter
+	case command.Nop, command.MVCCUpdate: // the store looks into the latter
 		return ""
 	case command.EnableFeature:
 		return c.prefix(command.RoleAdmin, "")

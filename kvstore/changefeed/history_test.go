@@ -85,7 +85,7 @@ func (h historyOnly) History() *History { return h.Recorder.History() }
 func TestWatcher_KeepsItsPlaceWhileOtherKeysFillTheHistory(t *testing.T) {
 	var x Index
 	node, cluster := historyOnly{Recorder: NewRecorder(1 << 10)}, core.Incarnation{1}
-	w, s := NewWatcher("mine", watch.Place{Cluster: cluster}, cluster), x.Subscribe("mine", func() {})
+	w, s := NewWatcher("mine", watch.ResumeToken{Cluster: cluster}, cluster), x.Subscribe("mine", func() {})
 	for _, key := range append(strings.Fields(strings.Repeat("other ", 100)), "mine") {
 		node.Note(watch.Delete, key, nil)
 		node.EndInstance()
@@ -95,5 +95,5 @@ func TestWatcher_KeepsItsPlaceWhileOtherKeysFillTheHistory(t *testing.T) {
 	message, more, err := w.Next(node, x.Poll(s), 100)
 	require.NoError(t, err)
 	require.False(t, more)
-	require.Equal(t, watch.AppendPart(nil, watch.Part{Place: watch.Place{Instance: 101}, Changes: watch.AppendChange(nil, watch.Delete, "mine", nil)}), message)
+	require.Equal(t, watch.AppendPart(nil, watch.Part{Place: watch.ResumeToken{Instance: 101}, Changes: watch.AppendChange(nil, watch.Delete, "mine", nil)}), message)
 }

@@ -28,7 +28,7 @@ type position struct {
 
 // NewWatcher returns a watcher for a client that has been told everything up to from, on a node of the given
 // cluster. If the node is behind that place, the watcher waits.
-func NewWatcher(prefix string, from watch.Place, cluster core.Incarnation) *Watcher {
+func NewWatcher(prefix string, from watch.ResumeToken, cluster core.Incarnation) *Watcher {
 	w := &Watcher{prefix: prefix, cluster: cluster}
 	if from.Cluster == cluster {
 		w.told = core.Instance(from.Instance)
@@ -69,8 +69,8 @@ func (w *Watcher) AppendPlace(b []byte) []byte {
 	return watch.AppendPart(b, watch.Part{Place: w.placeAt(w.told)})
 }
 
-func (w *Watcher) placeAt(i core.Instance) watch.Place {
-	return watch.Place{Cluster: w.cluster, Instance: uint64(i), Partial: w.content.phase != contentSent}
+func (w *Watcher) placeAt(i core.Instance) watch.ResumeToken {
+	return watch.ResumeToken{Cluster: w.cluster, Instance: uint64(i), Partial: w.content.phase != contentSent}
 }
 
 // appendChanges appends a part for each instance up to through that concerns the watcher, until b has

@@ -137,7 +137,7 @@ func TestFootprint_Single(t *testing.T) {
 
 func TestErrors(t *testing.T) {
 	require.NoError(t, Result{}.Err())
-	require.NoError(t, Answer{}.Err())
+	require.NoError(t, QueryResult{}.Err())
 	var e *Error
 	require.ErrorAs(t, fmt.Errorf("wrapped: %w", Failed(CodeNotFound, "k").Err()), &e)
 	require.Equal(t, Error{Code: CodeNotFound, Message: "k"}, *e)
@@ -155,7 +155,7 @@ func TestEqual_SeesEveryField(t *testing.T) {
 			require.Equal(t, i == j, r.Equal(s), "%v and %v", r, s)
 		}
 	}
-	answers := []Answer{{}, {Code: CodeNotFound}, {Message: "m"}, {Found: true}, {Count: 1}, {Value: b[0]}, {Values: b},
+	answers := []QueryResult{{}, {Code: CodeNotFound}, {Message: "m"}, {Found: true}, {Count: 1}, {Value: b[0]}, {Values: b},
 		{Options: []Option{None}}, {Options: []Option{Some(nil)}}, {Keys: []string{"k"}}, {Entries: []Entry{{Key: "k"}}},
 		{Entries: []Entry{{Key: "k", Value: b[0]}}}}
 	for i, r := range answers {
@@ -163,7 +163,7 @@ func TestEqual_SeesEveryField(t *testing.T) {
 			require.Equal(t, i == j, r.Equal(s), "%v and %v", r, s)
 		}
 	}
-	require.True(t, Answer{Value: []byte{}, Keys: []string{}}.Equal(Answer{}))
+	require.True(t, QueryResult{Value: []byte{}, Keys: []string{}}.Equal(QueryResult{}))
 }
 
 func TestCodes_HaveNames(t *testing.T) {

@@ -35,7 +35,7 @@ type (
 
 	// Revised carries an update of the revised key space. It fails with CodeNotSupported while
 	// FeatureRevisions is off.
-	Revised struct {
+	MVCCUpdate struct {
 		Request []byte // as package mvcc encodes it
 		// Ballot is empty in a client's update. In the master's own (package lessor) it is that master's
 		// ballot, in bytes that compare as ballots do. Such an update needs no role, and fails with
@@ -49,12 +49,12 @@ type (
 
 func (EnableFeature) isUpdate()        {}
 func (EnableFeature) isFeatureUpdate() {}
-func (Revised) isUpdate()              {}
-func (Revised) isFeatureUpdate()       {}
+func (MVCCUpdate) isUpdate()           {}
+func (MVCCUpdate) isFeatureUpdate()    {}
 func (ListFeatures) isQuery()          {}
 
 func appendFeatureUpdate(dst []byte, u FeatureUpdate) []byte {
-	if r, ok := u.(Revised); ok {
+	if r, ok := u.(MVCCUpdate); ok {
 		return appendBytes(appendString(append(dst, kindRevised), r.Ballot), r.Request)
 	}
 	return appendString(append(dst, kindEnableFeature), u.(EnableFeature).Name)
@@ -62,14 +62,14 @@ func appendFeatureUpdate(dst []byte, u FeatureUpdate) []byte {
 
 // featureUpdateBytes is the length of the fields of an encoding.
 func featureUpdateBytes(u FeatureUpdate) int {
-	if r, ok := u.(Revised); ok {
+	if r, ok := u.(MVCCUpdate); ok {
 		return 4 + len(r.Ballot) + 4 + len(r.Request)
 	}
 	return 4 + len(u.(EnableFeature).Name)
 }
 
 func describeFeatureUpdate(u FeatureUpdate) string {
-	if r, ok := u.(Revised); ok {
+	if r, ok := u.(MVCCUpdate); ok {
 		return fmt.Sprintf("%-15s;%d;\"...\"", "Revised", len(r.Request))
 	}
 	return describeKey("EnableFeature", u.(EnableFeature).Name)

@@ -13,7 +13,7 @@ import (
 //
 // An *Error is given to the client as it is; every other error, and a panic,
 // becomes CodeUserFunctionFailure with its text. Whatever it did is undone then.
-// Package kvstore/function gives arguments and results types; docs/functions.md has the rules.
+// Package kvstore/function gives arguments and results types; docs/guides/user-functions.md has the rules.
 type Function func(tx Tx, arg Option) (Option, error)
 
 // Tx is what a Function may do. It sees its own writes, and those of earlier

@@ -184,7 +184,7 @@ func (r Result) String() string {
 
 // Answer is what a query gave. Which of the fields means something depends on
 // the query; the others are zero. Nobody may change what it points at.
-type Answer struct {
+type QueryResult struct {
 	Code    Code
 	Message string   // of a failure, byte for byte as the protocol wants it
 	Found   bool     // Exists
@@ -197,10 +197,10 @@ type Answer struct {
 }
 
 // Refused makes the Answer of a failure.
-func Refused(code Code, message string) Answer { return Answer{Code: code, Message: message} }
+func Refused(code Code, message string) QueryResult { return QueryResult{Code: code, Message: message} }
 
 // Err returns the failure as an *Error, or nil.
-func (a Answer) Err() error {
+func (a QueryResult) Err() error {
 	if a.Code == CodeOK {
 		return nil
 	}
@@ -209,7 +209,7 @@ func (a Answer) Err() error {
 
 // Equal reports whether both answers look the same to a client: an empty list is
 // an empty list, nil or not.
-func (a Answer) Equal(b Answer) bool {
+func (a QueryResult) Equal(b QueryResult) bool {
 	return a.Code == b.Code && a.Message == b.Message && a.Found == b.Found && a.Count == b.Count &&
 		bytes.Equal(a.Value, b.Value) &&
 		slices.EqualFunc(a.Values, b.Values, bytes.Equal) &&
@@ -221,7 +221,7 @@ func (a Answer) Equal(b Answer) bool {
 }
 
 // String shows the answer to people.
-func (a Answer) String() string {
+func (a QueryResult) String() string {
 	switch {
 	case a.Code != CodeOK:
 		return fmt.Sprintf("%v %q", a.Code, a.Message)

@@ -111,7 +111,7 @@ func (d *decoder) userChangeOrUpdate() Update {
 	case len(d.b) > 0 && d.b[0] < kindAddUser: // the usual case
 		return d.update(MaxDepth)
 	case d.skip(kindRevised):
-		return Revised{Ballot: d.string(), Request: d.bytes()}
+		return MVCCUpdate{Ballot: d.string(), Request: d.bytes()}
 	case d.skip(kindEnableFeature):
 		return EnableFeature{Name: d.string()}
 	case d.skip(kindAddUser):

@@ -13,7 +13,7 @@
 //	sum, err := Add.Call(ctx, c, 5) // a caller; c is a *client.Client
 //
 // Arguments, results and stored values are JSON, so clients in other languages can call them too. Use
-// []byte for what may not be UTF-8. docs/functions.md has the rules that a function must keep, and
+// []byte for what may not be UTF-8. docs/guides/user-functions.md has the rules that a function must keep, and
 // package functiontest checks them.
 package function
 

@@ -33,7 +33,7 @@ func TestExtra_DoesNotKeepTheFileLong(t *testing.T) {
 	require.NoError(t, finish(tr, tr.Begin(withExtra(2, MaxExtra), &changes{cleared: []Range{{}}})))
 	for n := 0; tr.Stats().Upkeep; n++ {
 		require.Less(t, n, 100, "upkeep ends")
-		require.NoError(t, finish(tr, tr.BeginUpkeep()))
+		require.NoError(t, finish(tr, tr.BeginMaintenance()))
 	}
 	require.Less(t, tr.Stats().FileBytes, int64(6*MaxExtra))
 	report, err := Check(d, file, nil)

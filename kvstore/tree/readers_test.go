@@ -44,7 +44,7 @@ func TestRoot_ReadersBesideCheckpoints(t *testing.T) {
 	for i := 2; i < 40; i++ {
 		require.NoError(t, finish(tr, tr.Begin(metaAt(i), all(i))))
 		for tr.Stats().Upkeep && i%4 == 0 {
-			require.NoError(t, finish(tr, tr.BeginUpkeep()))
+			require.NoError(t, finish(tr, tr.BeginMaintenance()))
 		}
 	}
 	over.Store(true)

@@ -66,7 +66,7 @@ func TestVacuum_GoesOnFromOneTreeToTheOther(t *testing.T) {
 	require.NoError(t, finish(tr, tr.Begin(twoTreesAt(3), &changes{cleared: []Range{{Hi: Below("z")}}})))
 	for rounds := 0; tr.Stats().Upkeep; rounds++ {
 		require.Less(t, rounds, 50, "it ends")
-		require.NoError(t, finish(tr, tr.BeginUpkeep()))
+		require.NoError(t, finish(tr, tr.BeginMaintenance()))
 	}
 	st, report := tr.Stats(), clean(t, d, file)
 	require.LessOrEqual(t, uint64(st.FileBytes/PageSize), (st.Pages-st.FreePages)*4/3)

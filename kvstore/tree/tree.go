@@ -192,9 +192,9 @@ func (t *Tree) begin(m Meta) *Checkpoint {
 	return c
 }
 
-// BeginUpkeep starts a checkpoint of the same state without changes, which only
+// BeginMaintenance starts a checkpoint of the same state without changes, which only
 // frees and moves pages. It is worth it while Stats().Upkeep.
-func (t *Tree) BeginUpkeep() *Checkpoint {
+func (t *Tree) BeginMaintenance() *Checkpoint {
 	c := t.begin(t.Meta())
 	if t.needsVacuum() {
 		used := uint64(t.freeList.allocator.end) - t.freeList.allocator.availPages - t.freeList.allocator.pendingPages

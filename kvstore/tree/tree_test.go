@@ -57,7 +57,7 @@ func history(t *testing.T, s shape, seed uint64, steps int) {
 		root.Release()
 		require.Equal(t, metaAt(i), tr.Meta())
 		for k := 0; k < rng.IntN(4) && tr.Stats().Upkeep; k++ {
-			require.NoError(t, finish(tr, tr.BeginUpkeep()))
+			require.NoError(t, finish(tr, tr.BeginMaintenance()))
 		}
 		rep := clean(t, d, file)
 		require.EqualValues(t, len(m), rep.Keys)
@@ -122,7 +122,7 @@ func TestTree_TheFileShrinksByItself(t *testing.T) {
 	require.NoError(t, finish(tr, c))
 	for n := 0; tr.Stats().Upkeep; n++ {
 		require.Less(t, n, 200, "%+v", tr.Stats())
-		require.NoError(t, finish(tr, tr.BeginUpkeep()))
+		require.NoError(t, finish(tr, tr.BeginMaintenance()))
 	}
 	after := tr.Stats()
 	require.Less(t, after.FileBytes, before/2, "%+v", after)

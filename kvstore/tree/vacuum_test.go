@@ -27,7 +27,7 @@ func vacuumLeavesFewFreePages(t *testing.T, in inTree) {
 			tr := busyTree(t, in, rand.New(rand.NewPCG(seed, 1)), c.vacuum, c.longest)
 			for rounds := 0; tr.Stats().Upkeep; rounds++ {
 				require.Less(t, rounds, 50, "it ends")
-				require.NoError(t, finish(tr, tr.BeginUpkeep()))
+				require.NoError(t, finish(tr, tr.BeginMaintenance()))
 			}
 			st := tr.Stats()
 			used := st.Pages - st.FreePages
@@ -49,7 +49,7 @@ func busyTree(t *testing.T, in inTree, rng *rand.Rand, vacuum, longest int) *Tre
 		}
 		require.NoError(t, finish(tr, in.begin(tr, n+1, c)))
 		for k := rng.IntN(4); k > 0 && tr.Stats().Upkeep; k-- {
-			require.NoError(t, finish(tr, tr.BeginUpkeep()))
+			require.NoError(t, finish(tr, tr.BeginMaintenance()))
 		}
 	}
 	return tr
@@ -86,7 +86,7 @@ func TestVacuum_OfASmallFileEnds(t *testing.T) {
 		require.NoError(t, finish(tr, tr.Begin(metaAt(n+1), c)))
 		for rounds := 0; tr.Stats().Upkeep; rounds++ {
 			require.Less(t, rounds, 50, "it ends")
-			require.NoError(t, finish(tr, tr.BeginUpkeep()))
+			require.NoError(t, finish(tr, tr.BeginMaintenance()))
 		}
 	}
 }

@@ -11,7 +11,7 @@ type Copy struct {
 	// Entries is exactly what the prefix held at Place; nil until the first content is complete. While
 	// content arrives anew, both stay as they were.
 	Entries map[string][]byte
-	Place   Place
+	Place   ResumeToken
 
 	arriving map[string][]byte // content that is not complete yet
 }

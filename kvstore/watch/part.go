@@ -6,7 +6,7 @@ import "encoding/binary"
 //
 //	flags u8, instance u64, length u32, the cluster's 16 bytes if Reset is set, changes
 type Part struct {
-	Place          Place
+	Place          ResumeToken
 	Reset, Content bool   // as in Batch
 	More           bool   // the batch goes on in the next part, unless that has Reset set
 	Changes        []byte // encoded; with More it may end within a change
@@ -46,7 +46,7 @@ func cutPart(b []byte, cluster [16]byte) (p Part, rest []byte, err error) {
 		return p, nil, ErrMalformed
 	}
 	flags, instance, size, rest := b[0], binary.LittleEndian.Uint64(b[1:]), binary.LittleEndian.Uint32(b[9:]), b[partHeadBytes:]
-	p = Part{Place: Place{cluster, instance, flags&flagPartial != 0}, Reset: flags&flagReset != 0, Content: flags&flagContent != 0, More: flags&flagMore != 0}
+	p = Part{Place: ResumeToken{cluster, instance, flags&flagPartial != 0}, Reset: flags&flagReset != 0, Content: flags&flagContent != 0, More: flags&flagMore != 0}
 	if p.Reset {
 		if len(rest) < len(cluster) {
 			return p, nil, ErrMalformed

@@ -9,7 +9,7 @@ import (
 
 // Place says how far a watch has come. It means the same on every node of a cluster, for the prefix that
 // it came with. The zero Place is before everything: a watch from there begins with the content.
-type Place struct {
+type ResumeToken struct {
 	Cluster  [16]byte // the cluster's incarnation
 	Instance uint64   // all changes up to this instance of the log have been told
 	// Partial is set while a part of the content is still to come. A watch from such a place gets the
@@ -20,8 +20,8 @@ type Place struct {
 const partialSuffix = ":partial"
 
 // String returns "CLUSTER:INSTANCE", with ":partial" behind it if that is set; "" for the zero Place.
-func (p Place) String() string {
-	if p == (Place{}) {
+func (p ResumeToken) String() string {
+	if p == (ResumeToken{}) {
 		return ""
 	}
 	text := fmt.Sprintf("%x:%d", p.Cluster, p.Instance)
@@ -31,9 +31,9 @@ func (p Place) String() string {
 	return text
 }
 
-// ParsePlace reads what Place.String has written.
-func ParsePlace(text string) (Place, error) {
-	var p Place
+// ParseResumeToken reads what Place.String has written.
+func ParseResumeToken(text string) (ResumeToken, error) {
+	var p ResumeToken
 	if text == "" {
 		return p, nil
 	}
@@ -44,14 +44,14 @@ func ParsePlace(text string) (Place, error) {
 	if hexErr != nil || err != nil || len(cluster) != len(p.Cluster) {
 		return p, fmt.Errorf("%.80q is no place: give one as a watch has told it, 32 hexadecimal digits, a colon and a number", text)
 	}
-	return Place{[16]byte(cluster), instance, partial}, nil
+	return ResumeToken{[16]byte(cluster), instance, partial}, nil
 }
 
 // MarshalText implements encoding.TextMarshaler.
-func (p Place) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
+func (p ResumeToken) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
-func (p *Place) UnmarshalText(text []byte) (err error) {
-	*p, err = ParsePlace(string(text))
+func (p *ResumeToken) UnmarshalText(text []byte) (err error) {
+	*p, err = ParseResumeToken(string(text))
 	return err
 }

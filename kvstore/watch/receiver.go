@@ -4,7 +4,7 @@ package watch
 // a place. Applied in their order, the batches give exactly what the prefix held at Place; while
 // Place.Partial is set, up to the last key that content has brought.
 type Batch struct {
-	Place Place // from which a watch goes on behind this batch
+	Place ResumeToken // from which a watch goes on behind this batch
 	// Reset says that the content begins anew: forget everything, then apply this batch. The first batch
 	// of a watch has it, unless the watch could go on from its place.
 	Reset bool
@@ -20,16 +20,16 @@ const maxBatchBytes = 256 << 20
 // Receiver is the client's side of one watch, on whichever nodes it runs. It makes batches of messages,
 // and knows from where to go on.
 type Receiver struct {
-	place    Place
+	place    ResumeToken
 	gathered []byte // of a batch whose last part has not arrived
 }
 
 // NewReceiver returns a Receiver that has been told everything up to from.
-func NewReceiver(from Place) *Receiver { return &Receiver{place: from} }
+func NewReceiver(from ResumeToken) *Receiver { return &Receiver{place: from} }
 
 // Resume returns the place to ask the next node for. That node tells an unfinished batch from its
 // beginning, so what has arrived of it is thrown away.
-func (r *Receiver) Resume() Place {
+func (r *Receiver) Resume() ResumeToken {
 	r.gathered = nil
 	return r.place
 }

@@ -8,19 +8,19 @@ import (
 )
 
 func TestPlace_IsReadAsItIsWritten(t *testing.T) {
-	for _, p := range []Place{{}, {Cluster: [16]byte{1}}, {Cluster: [16]byte{15: 255}, Instance: 1<<63 - 1, Partial: true}} {
-		got, err := ParsePlace(p.String())
+	for _, p := range []ResumeToken{{}, {Cluster: [16]byte{1}}, {Cluster: [16]byte{15: 255}, Instance: 1<<63 - 1, Partial: true}} {
+		got, err := ParseResumeToken(p.String())
 		require.NoError(t, err)
 		require.Equal(t, p, got)
 	}
 	cluster := strings.Repeat("ab", 16)
 	for _, text := range []string{"7", ":7", "ab:7", cluster, cluster + ":", cluster + ":-1", cluster + ":7:x", cluster + ":9223372036854775808", cluster + "ab:7"} {
-		_, err := ParsePlace(text)
+		_, err := ParseResumeToken(text)
 		require.ErrorContains(t, err, "is no place", text)
 	}
 }
 
-func at(instance uint64) Place { return Place{Cluster: [16]byte{7}, Instance: instance} }
+func at(instance uint64) ResumeToken { return ResumeToken{Cluster: [16]byte{7}, Instance: instance} }
 
 func TestReceiver_DropsAnUnfinishedBatch(t *testing.T) {
 	change := AppendChange(nil, Set, "key", []byte("value"))
@@ -37,7 +37,7 @@ func TestReceiver_DropsAnUnfinishedBatch(t *testing.T) {
 		require.Equal(t, []Batch{{Place: p.Place, Reset: p.Reset, Changes: []Change{{Set, "key", []byte("value")}}}}, batches)
 	}
 	wants(begin(), Part{Place: at(2), Changes: change[4:]})
-	wants(begin(), Part{Place: Place{Cluster: [16]byte{8}}, Reset: true, Changes: change})
+	wants(begin(), Part{Place: ResumeToken{Cluster: [16]byte{8}}, Reset: true, Changes: change})
 	r := begin()
 	require.Equal(t, at(1), r.Resume())
 	wants(r, Part{Place: at(2), Changes: change})
@@ -50,7 +50,7 @@ func TestCopy_ShowsNoContentThatIsIncomplete(t *testing.T) {
 	set := func(key string) []Change { return []Change{{Set, key, []byte{}}} }
 	require.True(t, c.Apply(Batch{Place: at(1), Reset: true, Changes: set("old")}))
 	require.False(t, c.Apply(Batch{Place: at(2)}))
-	require.False(t, c.Apply(Batch{Place: Place{Instance: 3, Partial: true}, Reset: true, Changes: set("a")}))
+	require.False(t, c.Apply(Batch{Place: ResumeToken{Instance: 3, Partial: true}, Reset: true, Changes: set("a")}))
 	require.Equal(t, map[string][]byte{"old": {}}, c.Entries)
 	require.Equal(t, at(2), c.Place)
 	require.True(t, c.Apply(Batch{Place: at(4), Changes: set("b")}))
@@ -61,7 +61,7 @@ func FuzzReceive(f *testing.F) {
 	f.Add(AppendPart(nil, Part{Place: at(1), Reset: true, Changes: AppendChange(nil, Set, "key", []byte("value"))}))
 	f.Add(AppendPart(nil, Part{Changes: []byte{byte(Set), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01, 0x02, 0}}))
 	f.Fuzz(func(t *testing.T, message []byte) {
-		if _, err := NewReceiver(Place{}).Receive(message); err != nil {
+		if _, err := NewReceiver(ResumeToken{}).Receive(message); err != nil {
 			require.ErrorIs(t, err, ErrMalformed)
 		}
 	})

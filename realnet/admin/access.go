@@ -123,7 +123,7 @@ func (s *Server) mayOrder(r *http.Request) (user string, err error) {
 }
 
 // orderHandler serves an order, and completes and records its line of the audit.
-type orderHandler func(w http.ResponseWriter, r *http.Request, o guard.Order)
+type orderHandler func(w http.ResponseWriter, r *http.Request, o guard.AuditEntry)
 
 // privileged lets a request pass if its caller may give orders, and no web page has forged it. A denial
 // is a line of the audit.
@@ -137,7 +137,7 @@ func (s *Server) privileged(verb string, do orderHandler) http.HandlerFunc {
 		if err == nil {
 			err = s.checkSite(r)
 		}
-		o := guard.Order{Verb: verb, User: user, Remote: connectionOf(r).RemoteAddr()}
+		o := guard.AuditEntry{Verb: verb, User: user, Remote: connectionOf(r).RemoteAddr()}
 		if err != nil {
 			o.Outcome, o.Reason = guard.Denied, err.Error()
 			s.cfg.Audit.Record(o)

@@ -39,7 +39,7 @@ type Controller interface {
 	// Waive takes a datacentre out of the locality rule, or back in.
 	Waive(datacentre string, waived bool, done func(error))
 	// ChangeMembers starts a change of members, or reports its progress as a *replica.Pending.
-	ChangeMembers(o core.Order, done func(error))
+	ChangeMembers(o core.MemberRequest, done func(error))
 	// Await gives an order and waits until it ends, ctx ends or the node stops.
 	Await(ctx context.Context, give func(done func(error))) error
 }

@@ -3,7 +3,7 @@
 //
 //	Backend: Status, Vitals --+
 //	peer.Transport -----------+--> Server --> GET /, /keys, /watch, /statusz, /livez, /readyz, /metrics
-//	native.Service ----------+
+//	native.Server ----------+
 //	Controller <------------------ Server <-- POST /handover, /locality, /members
 //
 // Pages are built from what the node has published, so they work while its loop hangs. Only the full

@@ -20,7 +20,7 @@ type EtcdPage struct {
 
 // etcdPage returns nil if the node has neither the key space nor the port.
 func (s *Server) etcdPage(store *kvstore.Stats) *EtcdPage {
-	n := &store.Revised
+	n := &store.MVCC
 	p := &EtcdPage{Revision: n.Revision, Compacted: n.Compacted, Keys: n.Keys, Leases: n.Leases, HistoryBytes: n.HistoryBytes, Restoring: n.Restoring}
 	if s.cfg.EtcdStats != nil {
 		p.Port = new(s.cfg.EtcdStats())

@@ -13,7 +13,7 @@ import (
 )
 
 func TestParseOrder(t *testing.T) {
-	want := core.Order{Verb: core.VerbReplace, Old: "a", Repeated: true, Node: core.Member{Name: "b", Datacentre: "west", Witness: true, Address: "::1 client=1"}}
+	want := core.MemberRequest{Op: core.MemberOpReplace, Old: "a", Repeated: true, Node: core.Member{Name: "b", Datacentre: "west", Witness: true, Address: "::1 client=1"}}
 	u, err := url.Parse(OrderPath(&want))
 	require.NoError(t, err)
 	got, err := parseOrder(u.Query())

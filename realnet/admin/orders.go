@@ -48,7 +48,7 @@ func (s *Server) requireNode(do http.Handler) http.Handler {
 
 // requireCluster lets an order pass only if it is meant for this cluster.
 func (s *Server) requireCluster(do orderHandler) orderHandler {
-	return func(w http.ResponseWriter, r *http.Request, o guard.Order) {
+	return func(w http.ResponseWriter, r *http.Request, o guard.AuditEntry) {
 		if r.Header.Get(ClusterHeader) != s.cfg.ClusterID {
 			s.refuse(w, o, http.StatusForbidden, "the header "+ClusterHeader+" must name this cluster")
 			return
@@ -58,7 +58,7 @@ func (s *Server) requireCluster(do orderHandler) orderHandler {
 }
 
 // refuse answers an order that has failed, and records it.
-func (s *Server) refuse(w http.ResponseWriter, o guard.Order, status int, why string) {
+func (s *Server) refuse(w http.ResponseWriter, o guard.AuditEntry, status int, why string) {
 	o.Outcome = guard.Failed
 	o.Reason = why
 	s.cfg.Audit.Record(o)
@@ -67,7 +67,7 @@ func (s *Server) refuse(w http.ResponseWriter, o guard.Order, status int, why st
 
 // handOver lets this node, if it is master, hand over: ?to=NODE, or to the
 // node that fits best.
-func (s *Server) handOver(w http.ResponseWriter, r *http.Request, o guard.Order) {
+func (s *Server) handOver(w http.ResponseWriter, r *http.Request, o guard.AuditEntry) {
 	to := r.URL.Query().Get("to")
 	st := s.backend.Status()
 	if to != "" && st.Members.Find(to) == nil && s.cfg.Nodes.Find(to) == nil {
@@ -79,7 +79,7 @@ func (s *Server) handOver(w http.ResponseWriter, r *http.Request, o guard.Order)
 }
 
 // locality waives a datacentre, or lets it count again: ?datacentre=D&waived=BOOL.
-func (s *Server) locality(w http.ResponseWriter, r *http.Request, o guard.Order) {
+func (s *Server) locality(w http.ResponseWriter, r *http.Request, o guard.AuditEntry) {
 	q := r.URL.Query()
 	dc := q.Get("datacentre")
 	waived, err := strconv.ParseBool(q.Get("waived"))
@@ -99,12 +99,12 @@ type OrderState struct {
 }
 
 // verbs names the orders about members.
-var verbs = map[core.Verb]string{core.VerbAdd: "add", core.VerbAddLearner: "add-learner", core.VerbPromote: "promote",
-	core.VerbReplace: "replace", core.VerbRemove: "remove"}
+var verbs = map[core.MemberOp]string{core.MemberOpAdd: "add", core.MemberOpAddLearner: "add-learner", core.MemberOpPromote: "promote",
+	core.MemberOpReplace: "replace", core.MemberOpRemove: "remove"}
 
 // OrderPath is where an order about members is posted to.
-func OrderPath(o *core.Order) string {
-	return "/members?" + url.Values{"verb": {verbs[o.Verb]}, "node": {o.Node.Name}, "old": {o.Old}, "datacentre": {o.Node.Datacentre},
+func OrderPath(o *core.MemberRequest) string {
+	return "/members?" + url.Values{"verb": {verbs[o.Op]}, "node": {o.Node.Name}, "old": {o.Old}, "datacentre": {o.Node.Datacentre},
 		"witness": {strconv.FormatBool(o.Node.Witness)}, "address": {o.Node.Address}, "repeated": {strconv.FormatBool(o.Repeated)}}.Encode()
 }
 
@@ -115,8 +115,8 @@ var (
 )
 
 // parseOrder is the reverse of OrderPath.
-func parseOrder(q url.Values) (core.Order, error) {
-	o := core.Order{Old: q.Get("old"), Repeated: q.Get("repeated") == "true",
+func parseOrder(q url.Values) (core.MemberRequest, error) {
+	o := core.MemberRequest{Old: q.Get("old"), Repeated: q.Get("repeated") == "true",
 		Node: core.Member{Name: q.Get("node"), Datacentre: q.Get("datacentre"), Witness: q.Get("witness") == "true", Address: q.Get("address")}}
 	if !sectionName.MatchString(o.Node.Name) || o.Node.Name == "global" || !fileValue.MatchString(o.Old) || !fileValue.MatchString(o.Node.Datacentre) {
 		return o, errors.New("nodes and datacentres are named as in a configuration file. Next: arakoon member ls")
@@ -126,7 +126,7 @@ func parseOrder(q url.Values) (core.Order, error) {
 	}
 	for verb, name := range verbs { // at most one fits
 		if name == q.Get("verb") {
-			o.Verb = verb
+			o.Op = verb
 			return o, nil
 		}
 	}
@@ -134,13 +134,13 @@ func parseOrder(q url.Values) (core.Order, error) {
 }
 
 // members takes an order about members, and answers at once how far it is.
-func (s *Server) members(w http.ResponseWriter, r *http.Request, o guard.Order) {
+func (s *Server) members(w http.ResponseWriter, r *http.Request, o guard.AuditEntry) {
 	change, err := parseOrder(r.URL.Query())
 	if err != nil {
 		s.refuse(w, o, http.StatusBadRequest, err.Error())
 		return
 	}
-	o.Object = strings.Join(strings.Fields(verbs[change.Verb]+" "+change.Old+" "+change.Node.Name), " ")
+	o.Object = strings.Join(strings.Fields(verbs[change.Op]+" "+change.Old+" "+change.Node.Name), " ")
 	s.order(w, r, o, func(done func(error)) { s.backend.ChangeMembers(change, done) })
 }
 
@@ -152,7 +152,7 @@ func answerOrder(w http.ResponseWriter, state OrderState) {
 
 // order gives an order and tells how it ended: 409 with the reason if it was refused. An order that takes
 // long is repeated until it ends, and has a line of the audit at its beginning and one at its end.
-func (s *Server) order(w http.ResponseWriter, r *http.Request, o guard.Order, give func(done func(error))) {
+func (s *Server) order(w http.ResponseWriter, r *http.Request, o guard.AuditEntry, give func(done func(error))) {
 	err := s.backend.Await(r.Context(), give)
 	switch {
 	case err == nil:
@@ -160,7 +160,7 @@ func (s *Server) order(w http.ResponseWriter, r *http.Request, o guard.Order, gi
 		s.cfg.Audit.Record(o)
 		answerOrder(w, OrderState{Done: true})
 	case errors.As(err, new(*replica.Pending)):
-		o.Outcome = guard.UnderWay
+		o.Outcome = guard.InFlight
 		if s.newlyUnderWay(o) {
 			s.cfg.Audit.Record(o)
 		}
@@ -188,7 +188,7 @@ type underWay struct {
 
 // newlyUnderWay reports whether o is no repetition. The caller's own word doesn't count for that, or it
 // could give orders without a line.
-func (s *Server) newlyUnderWay(o guard.Order) bool {
+func (s *Server) newlyUnderWay(o guard.AuditEntry) bool {
 	last := s.underWay.Swap(&underWay{o.User, o.Object, time.Now()})
 	return last == nil || last.user != o.User || last.object != o.Object || time.Since(last.askedAt) > repeatWithin
 }

@@ -48,7 +48,7 @@ type Server struct {
 	cfg     Config
 	backend Backend
 	peers   *peer.Transport
-	clients *native.Service
+	clients *native.Server
 	started time.Time
 	scans   singleflight.Group // concurrent status requests share one scan of the state
 
@@ -69,7 +69,7 @@ type Server struct {
 }
 
 // New returns a Server that doesn't listen yet. It only reads from peers and clients.
-func New(cfg Config, backend Backend, peers *peer.Transport, clients *native.Service) *Server {
+func New(cfg Config, backend Backend, peers *peer.Transport, clients *native.Server) *Server {
 	return &Server{cfg: cfg, backend: backend, peers: peers, clients: clients, started: time.Now(), listing: make(chan struct{}, 1)}
 }
 
@@ -123,7 +123,7 @@ func (s *Server) Write(line []byte) (int, error) {
 
 // profile lets one profile be taken at a time: each slows the node down.
 func (s *Server) profile(take http.HandlerFunc) orderHandler {
-	return func(w http.ResponseWriter, r *http.Request, o guard.Order) {
+	return func(w http.ResponseWriter, r *http.Request, o guard.AuditEntry) {
 		if !s.profiling.TryLock() {
 			http.Error(w, "another profile is being taken: try again when it is done", http.StatusServiceUnavailable)
 			return

@@ -72,7 +72,7 @@ func begin(t *testing.T, s *Server, text string) net.Conn {
 	conn, err := net.Dial("tcp", s.Addr().String())
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	require.NoError(t, conn.SetDeadline(time.Now().Add(nettest.Patience)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(nettest.Timeout)))
 	_, err = io.WriteString(conn, text)
 	require.NoError(t, err)
 	return conn

@@ -173,13 +173,13 @@ func (h HangPage) String() string {
 
 // jobWords say what a node waits for while a job hangs.
 var jobWords = map[string]string{
-	replica.JobSync.String():       "a sync of the log has been under way",
-	replica.JobApply.String():      "updates have been executed",
-	replica.JobRead.String():       "a read of the log has been under way",
-	replica.JobCheckpoint.String(): "a write to the store has been under way",
-	replica.JobUpkeep.String():     "upkeep of the log has been under way",
-	replica.JobExport.String():     "a read of the store for a snapshot has been under way",
-	replica.JobImport.String():     "a snapshot has been taken in",
+	replica.JobSync.String():        "a sync of the log has been under way",
+	replica.JobApply.String():       "updates have been executed",
+	replica.JobRead.String():        "a read of the log has been under way",
+	replica.JobCheckpoint.String():  "a write to the store has been under way",
+	replica.JobMaintenance.String(): "upkeep of the log has been under way",
+	replica.JobExport.String():      "a read of the store for a snapshot has been under way",
+	replica.JobImport.String():      "a snapshot has been taken in",
 }
 
 // ClientsPage is the part of a StatusPage about those that are connected to the node.

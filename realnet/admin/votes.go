@@ -49,7 +49,7 @@ func (v votes) String() string {
 	case spare == 0:
 		return fmt.Sprintf("%d of %d vote (%s): one more failure stops updates", v.Left, v.All, without)
 	case v.Left+v.recoverable < v.Needed:
-		return fmt.Sprintf("of %d voters %d votes (%s), %d are needed. Next: look for the directories that voted last (is a disk not mounted, or mounted over them?); else take the data into a new cluster, see \"A majority is lost\" in docs/operations.md",
+		return fmt.Sprintf("of %d voters %d votes (%s), %d are needed. Next: look for the directories that voted last (is a disk not mounted, or mounted over them?); else take the data into a new cluster, see \"Loss of a majority\" in docs/operations/recovery.md",
 			v.All, v.Left, without, v.Needed)
 	default:
 		return fmt.Sprintf("of %d voters %d votes (%s), %d are needed. Next: bring back those that are missing, each with its own disk", v.All, v.Left, without, v.Needed)

@@ -37,10 +37,10 @@ func TestVotes_SayWhatBringsTheMajorityBack(t *testing.T) {
 
 // The page that a lost majority is sent to has that section.
 func TestVotes_NameASectionThatExists(t *testing.T) {
-	page, err := os.ReadFile("../../docs/operations.md")
+	page, err := os.ReadFile("../../docs/operations/recovery.md")
 	require.NoError(t, err)
 	text := votes{All: 3, Left: 1, Needed: 2}.String()
-	section := regexp.MustCompile(`see "(.+)" in docs/operations.md`).FindStringSubmatch(text)
+	section := regexp.MustCompile(`see "(.+)" in docs/operations/recovery.md`).FindStringSubmatch(text)
 	require.Len(t, section, 2, text)
 	require.Contains(t, string(page), "\n## "+section[1]+"\n")
 }

@@ -47,7 +47,7 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 }
 
 // watchArguments refuses a query that it doesn't understand: a misspelt prefix would follow all keys.
-func watchArguments(r *http.Request) (prefix string, from watch.Place, err error) {
+func watchArguments(r *http.Request) (prefix string, from watch.ResumeToken, err error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	prefix, place := query.Get("prefix"), query.Get("from")
 	query.Del("prefix")
@@ -55,7 +55,7 @@ func watchArguments(r *http.Request) (prefix string, from watch.Place, err error
 	if err != nil || len(query) > 0 || r.Method != http.MethodGet {
 		return "", from, errors.New("ask for GET /watch?prefix=PREFIX or /watch?prefix=PREFIX&from=PLACE, with the prefix URL-encoded")
 	}
-	from, err = watch.ParsePlace(place)
+	from, err = watch.ParseResumeToken(place)
 	return prefix, from, err
 }
 
@@ -63,8 +63,8 @@ func watchArguments(r *http.Request) (prefix string, from watch.Place, err error
 type watchLines struct {
 	w     http.ResponseWriter
 	conn  *connection
-	body  *bufio.Writer // nil before the first batch; it keeps its first error
-	place watch.Place   // of the last batch
+	body  *bufio.Writer     // nil before the first batch; it keeps its first error
+	place watch.ResumeToken // of the last batch
 }
 
 func (l *watchLines) write(batches []watch.Batch) error {

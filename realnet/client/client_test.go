@@ -23,7 +23,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // patient returns a context that expires only if the test hangs.
 func patient(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), nettest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), nettest.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -427,7 +427,7 @@ func TestUpdateAtASilentMasterStillGetsItsAnswer(t *testing.T) {
 		n.updates.mu.Lock()
 		defer n.updates.mu.Unlock()
 		return len(n.updates.conns) > 0 && !n.updates.conns[0].usable()
-	}, nettest.Patience, 10*time.Millisecond)
+	}, nettest.Timeout, 10*time.Millisecond)
 	require.NoError(t, c.Set(ctx, "other", nil), "goes over a new connection")
 	close(release)
 	require.NoError(t, <-slow)

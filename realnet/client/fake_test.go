@@ -274,7 +274,7 @@ func (f *fake) answer(r wire.Request) (b []byte, closes bool) {
 		return wire.AppendResult(nil, r.Op, result), result.Code.Closes()
 	default:
 		a := f.query(r.Query)
-		return wire.AppendAnswer(nil, r.Op, a), false
+		return wire.AppendQueryResult(nil, r.Op, a), false
 	}
 }
 
@@ -366,16 +366,16 @@ func keys(l []command.Entry) []string {
 	return k
 }
 
-func (c *cluster) query(q command.Query) command.Answer {
+func (c *cluster) query(q command.Query) command.QueryResult {
 	switch q := q.(type) {
 	case command.Get:
 		o := c.option(q.Key)
 		if !o.Some {
 			return command.Refused(command.CodeNotFound, command.NotFoundText)
 		}
-		return command.Answer{Value: o.Bytes}
+		return command.QueryResult{Value: o.Bytes}
 	case command.Exists:
-		return command.Answer{Found: c.option(q.Key).Some}
+		return command.QueryResult{Found: c.option(q.Key).Some}
 	case command.Assert:
 		if !c.option(q.Key).Equal(q.Value) {
 			return command.Refused(command.CodeAssertionFailed, q.Key)
@@ -385,33 +385,33 @@ func (c *cluster) query(q command.Query) command.Answer {
 			return command.Refused(command.CodeAssertionFailed, q.Key)
 		}
 	case command.MultiGet:
-		var a command.Answer
+		var a command.QueryResult
 		for _, k := range q.Keys {
 			a.Values = append(a.Values, c.data[k])
 		}
 		return a
 	case command.MultiGetOption:
-		var a command.Answer
+		var a command.QueryResult
 		for _, k := range q.Keys {
 			a.Options = append(a.Options, c.option(k))
 		}
 		return a
 	case command.Range:
-		return command.Answer{Keys: keys(cut(c.entries(q.First, q.Last), q.Max))}
+		return command.QueryResult{Keys: keys(cut(c.entries(q.First, q.Last), q.Max))}
 	case command.RangeEntries:
-		return command.Answer{Entries: cut(c.entries(q.First, q.Last), q.Max)}
+		return command.QueryResult{Entries: cut(c.entries(q.First, q.Last), q.Max)}
 	case command.RevRangeEntries:
 		l := c.entries(q.Low, q.High)
 		slices.Reverse(l)
-		return command.Answer{Entries: cut(l, q.Max)}
+		return command.QueryResult{Entries: cut(l, q.Max)}
 	case command.PrefixKeys:
-		return command.Answer{Keys: keys(cut(c.entries(command.PrefixBounds(q.Prefix)), q.Max))}
+		return command.QueryResult{Keys: keys(cut(c.entries(command.PrefixBounds(q.Prefix)), q.Max))}
 	case command.KeyCount:
-		return command.Answer{Count: int64(len(c.data))}
+		return command.QueryResult{Count: int64(len(c.data))}
 	default:
 		panic(fmt.Sprintf("%T", q))
 	}
-	return command.Answer{}
+	return command.QueryResult{}
 }
 
 // shortStall is for tests in which a node stays silent. They must also pass if a slow response of a

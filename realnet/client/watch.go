@@ -20,7 +20,7 @@ import (
 // What a watch delivers; package watch describes the fields.
 type (
 	// Place says how far a watch has come. The zero Place asks for the content first.
-	Place = watch.Place
+	Place = watch.ResumeToken
 	// Batch is the changes of one instance, a piece of the content, or just a place.
 	Batch = watch.Batch
 	// Change is one effect of an update.
@@ -36,8 +36,8 @@ const (
 	ChangeDeletePrefix = watch.DeletePrefix
 )
 
-// ParsePlace reads what Place.String has written.
-func ParsePlace(text string) (Place, error) { return watch.ParsePlace(text) }
+// ParseResumeToken reads what Place.String has written.
+func ParsePlace(text string) (Place, error) { return watch.ParseResumeToken(text) }
 
 // WatchOption changes what Watch does.
 type WatchOption func(*watching)

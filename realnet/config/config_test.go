@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var rewrite = flag.Bool("rewrite", false, "rewrite docs/configuration.md from the table of options")
+var rewrite = flag.Bool("rewrite", false, "rewrite docs/reference/configuration.md from the table of options")
 
 // node is a complete node section; more is appended.
 func node(name string, port int, more ...string) string {
@@ -243,9 +243,9 @@ func TestLocations(t *testing.T) {
 	require.ErrorContains(t, err, "none.ini: no such file; give the configuration file with --config")
 }
 
-// TestConfigurationPageIsCurrent compares docs/configuration.md with the table.
+// TestConfigurationPageIsCurrent compares docs/reference/configuration.md with the table.
 func TestConfigurationPageIsCurrent(t *testing.T) {
-	const name = "../../docs/configuration.md"
+	const name = "../../docs/reference/configuration.md"
 	if *rewrite {
 		require.NoError(t, os.WriteFile(name, []byte(page()), 0o644))
 	}

@@ -16,7 +16,7 @@
 //
 // options.go is the table of all options: type, default, meaning, and whether it
 // is honoured here or "accepted, without effect". A test writes
-// docs/configuration.md from it. What a file says that nobody reads is a Warning
+// docs/reference/configuration.md from it. What a file says that nobody reads is a Warning
 // with file, line and the nearest known name, never silence.
 //
 // Errors name file, line, cause and next step, and carry the exit code that the

@@ -42,7 +42,7 @@ change there: ` + "`go test ./realnet/config -rewrite`" + `.)
 
 The file founds the cluster. From then on the log has the members and their addresses; a node
 whose file differs says so, and starts all the same. Only its own address it takes from the file,
-and tells the others. See [Members come and go](operations.md#members-come-and-go).
+and tells the others. See [Members come and go](../operations/membership.md).
 
 ## The dialect
 
@@ -74,7 +74,7 @@ func example() string {
 	return regexp.MustCompile(`(?m)^    \[global\]\n(    .*\n|\n)*    .*\n`).FindString(pageHead)
 }
 
-// page is docs/configuration.md.
+// page is docs/reference/configuration.md.
 func page() string {
 	var b strings.Builder
 	b.WriteString(pageHead)

@@ -45,7 +45,7 @@ func (s *Server) localHeader(ctx context.Context) *pb.ResponseHeader {
 
 // member returns the named member; the zero Member if there is none.
 func (s *Server) member(name string) backend.Member {
-	all := s.node.FrontMembers()
+	all := s.node.EtcdMembers()
 	if i := slices.IndexFunc(all, func(m backend.Member) bool { return m.Name == name }); i >= 0 {
 		return all[i]
 	}
@@ -94,7 +94,7 @@ func (s *Server) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.M
 	if s.cfg.Encrypted {
 		scheme = "https://"
 	}
-	return &pb.MemberListResponse{Header: s.localHeader(ctx), Members: each(s.node.FrontMembers(), func(m backend.Member) *pb.Member {
+	return &pb.MemberListResponse{Header: s.localHeader(ctx), Members: each(s.node.EtcdMembers(), func(m backend.Member) *pb.Member {
 		return &pb.Member{ID: numberOf(m.Name), Name: m.Name, IsLearner: !m.Voter,
 			PeerURLs:   each(m.Messaging, func(address string) string { return "arakoon://" + address }),
 			ClientURLs: each(m.Front, func(address string) string { return scheme + address })}

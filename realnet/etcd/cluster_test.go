@@ -47,9 +47,9 @@ type cluster struct {
 func newCluster(t *testing.T, n int, limits guard.Limits) *cluster {
 	ca, err := authority.Create(t.TempDir(), time.Now().Add(time.Hour))
 	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(context.Background(), 6*nettest.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 6*nettest.Timeout)
 	t.Cleanup(cancel)
-	c, configs, own := &cluster{t: t, ctx: ctx, ca: ca}, []realnet.Config{}, client.Config{Cluster: "ricky", DialTimeout: nettest.Patience}
+	c, configs, own := &cluster{t: t, ctx: ctx, ca: ca}, []realnet.Config{}, client.Config{Cluster: "ricky", DialTimeout: nettest.Timeout}
 	for i := range n {
 		name := fmt.Sprint("n", i)
 		require.NoError(t, ca.Issue(authority.Subject{Name: name, Node: true}))

@@ -11,10 +11,10 @@ import (
 
 // ask has the node's loop call the Replica, and returns the answer. If ctx ends first, the answer is let
 // go when it comes.
-func (s *Server) ask(ctx context.Context, give func(r *replica.Replica, now core.Time, tag any)) (replica.Answer, error) {
-	answers := make(chan replica.Answer, 1)
+func (s *Server) ask(ctx context.Context, give func(r *replica.Replica, now core.Time, tag any)) (replica.Response, error) {
+	answers := make(chan replica.Response, 1)
 	var settled atomic.Bool
-	err := s.node.Ask(give, func(a replica.Answer) {
+	err := s.node.Ask(give, func(a replica.Response) {
 		if settled.CompareAndSwap(false, true) {
 			answers <- a
 		} else if a.View != nil {
@@ -22,7 +22,7 @@ func (s *Server) ask(ctx context.Context, give func(r *replica.Replica, now core
 		}
 	})
 	if err != nil {
-		return replica.Answer{}, refusalOfMailbox(err)
+		return replica.Response{}, refusalOfMailbox(err)
 	}
 	select {
 	case a := <-answers:
@@ -30,7 +30,7 @@ func (s *Server) ask(ctx context.Context, give func(r *replica.Replica, now core
 	case <-ctx.Done():
 	}
 	if settled.CompareAndSwap(false, true) {
-		return replica.Answer{}, ctx.Err()
+		return replica.Response{}, ctx.Err()
 	}
 	a := <-answers
 	return a, a.Err

@@ -14,7 +14,7 @@ import (
 
 // spaceOf returns the revised keys of a view.
 func spaceOf(view *kvstore.View) (mvcc.Reader, error) {
-	if space := view.Revised(); space != nil {
+	if space := view.MVCC(); space != nil {
 		return space, nil
 	}
 	return nil, errFeatureOff
@@ -69,10 +69,10 @@ func (s *Server) evaluate(ctx context.Context, q mvcc.Request, serializable bool
 	if ctx.Err() != nil {
 		return mvcc.Result{}, refusalOfRead(ctx.Err())
 	}
-	if err := view.CheckRevised(callerOf(ctx).user, q); err != nil {
+	if err := view.CheckMVCC(callerOf(ctx).user, q); err != nil {
 		return mvcc.Result{}, err
 	}
-	result := mvcc.Query(view.Revised(), q, maxBytes)
+	result := mvcc.Query(view.MVCC(), q, maxBytes)
 	return result, result.Err()
 }
 
@@ -87,7 +87,7 @@ func (s *Server) authorize(ctx context.Context, request mvcc.Request) (denial er
 		if err != nil {
 			return err
 		}
-		denial = cmp.Or(view.CheckRevised(callerOf(ctx).user, request), view.CheckLeases(callerOf(ctx).user, request))
+		denial = cmp.Or(view.CheckMVCC(callerOf(ctx).user, request), view.CheckLeases(callerOf(ctx).user, request))
 		view.Release()
 		if denial == nil {
 			break
@@ -104,7 +104,7 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	if err := s.authorize(ctx, request); err != nil {
 		return mvcc.Result{}, err
 	}
-	var update command.Update = command.Revised{Request: mvcc.Encode(request)}
+	var update command.Update = command.MVCCUpdate{Request: mvcc.Encode(request)}
 	if user := callerOf(ctx).user; user != command.Anonymous {
 		update = command.UpdateAs{User: user, Update: update}
 	}
@@ -117,7 +117,7 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	if err != nil {
 		return mvcc.Result{}, err
 	}
-	result, err := kvstore.RevisedResultOf(a.Result)
+	result, err := kvstore.MVCCResultOf(a.Result)
 	if err != nil {
 		return result, err
 	}

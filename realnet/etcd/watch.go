@@ -105,7 +105,7 @@ func (ws *watchStream) admit(w *watcher, r *pb.WatchCreateRequest, view *kvstore
 }
 
 func (ws *watchStream) mayRead(view *kvstore.View, w *watcher) bool {
-	return view.CheckRevised(ws.caller.user, mvcc.Range{Span: w.Span}) == nil
+	return view.CheckMVCC(ws.caller.user, mvcc.Range{Span: w.Span}) == nil
 }
 
 // cancel ends a watcher, and returns the response that says so.

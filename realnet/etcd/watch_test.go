@@ -19,7 +19,7 @@ func TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp(t *testing.T) {
 	deaf, conn := c.watch(c.dial(0, "root")), c.dial(0, "root")
 	deaf.create(&pb.WatchCreateRequest{Key: []byte("k")})
 	var cancel func()
-	c.ctx, cancel = context.WithTimeout(c.ctx, nettest.Patience)
+	c.ctx, cancel = context.WithTimeout(c.ctx, nettest.Timeout)
 	defer cancel()
 	for range 16 {
 		c.put(conn, "k", strings.Repeat("v", roundBytes/4))

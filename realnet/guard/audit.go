@@ -17,13 +17,13 @@ type Outcome string
 // The outcomes of orders.
 const (
 	Done     Outcome = "done"
-	UnderWay Outcome = "under way"
+	InFlight Outcome = "under way"
 	Failed   Outcome = "failed" // refused by the cluster, or of unknown outcome
 	Denied   Outcome = "denied" // for lack of an identity or a role
 )
 
 // Order is one line of the audit. It must hold nothing secret.
-type Order struct {
+type AuditEntry struct {
 	Verb    string // one of a fixed few
 	Object  string // what it is about; may be empty
 	User    string // as proved by a certificate or a token
@@ -54,7 +54,7 @@ func NewAudit(log *slog.Logger) *Audit {
 }
 
 // Record logs an order, at the level of warnings so that log_level = warning keeps it.
-func (a *Audit) Record(o Order) {
+func (a *Audit) Record(o AuditEntry) {
 	leftOut, ok := a.count(auditKey{o.Verb, o.User, o.Outcome})
 	if !ok {
 		return

@@ -16,7 +16,7 @@ func TestAudit_AFloodHidesNoOtherOrder(t *testing.T) {
 	a, now := NewAudit(slog.New(slog.NewTextHandler(&log, nil))), time.Now()
 	a.now = func() time.Time { return now }
 	record := func(user string, outcome Outcome) {
-		a.Record(Order{Verb: "backup", User: user, Remote: &net.TCPAddr{}, Outcome: outcome})
+		a.Record(AuditEntry{Verb: "backup", User: user, Remote: &net.TCPAddr{}, Outcome: outcome})
 	}
 	for range auditLines + 7 {
 		record("eve", Denied)

@@ -96,7 +96,7 @@ var errBrokenOff = errors.New("the connection ended first")
 
 // audit records an order that has ended with err.
 func (s *session) audit(verb, object string, err error) {
-	o := guard.Order{Verb: verb, Object: object, User: s.user, Remote: s.nc.RemoteAddr(), Outcome: guard.Done}
+	o := guard.AuditEntry{Verb: verb, Object: object, User: s.user, Remote: s.nc.RemoteAddr(), Outcome: guard.Done}
 	if err != nil {
 		o.Outcome, o.Reason = guard.Failed, err.Error()
 	}

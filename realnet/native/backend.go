@@ -14,7 +14,7 @@ import (
 // its Replica the node must call Service.Published.
 type Backend interface {
 	// Submit queues all of the calls for the node's loop, or none: replica.ErrBusy, ErrStopped.
-	// The loop calls HandTo on each, and returns the answers through DeliverAnswers.
+	// The loop calls HandTo on each, and returns the answers through DeliverResponses.
 	Submit(calls []*Call) error
 	// Admit returns why an update may never be executed, or nil.
 	Admit(update []byte) error

@@ -29,7 +29,7 @@ type Call struct {
 
 	// Set by the loop's goroutine, or by the reader if nothing was queued; under
 	// session.mu.
-	answer      replica.Answer
+	answer      replica.Response
 	answerBytes int // charged to Service.backlogBudget until the answer is written
 	done        bool
 	abandoned   bool // nobody waits for the view
@@ -73,7 +73,7 @@ func (c *Call) pending() *kvstore.Pending {
 }
 
 // answerSize returns how many bytes the answer to an update takes while it waits.
-func answerSize(a *replica.Answer) int {
+func answerSize(a *replica.Response) int {
 	switch r := a.Result.(type) {
 	case command.Result:
 		return len(r.Message) + len(r.Option.Bytes)
@@ -122,13 +122,13 @@ func (c *Call) failure(err error) command.Result {
 	}
 }
 
-// maxDirectWrites is how many sessions DeliverAnswers writes to, at some microseconds each. Thousands would
+// maxDirectWrites is how many sessions DeliverResponses writes to, at some microseconds each. Thousands would
 // delay the node's heartbeats.
 const maxDirectWrites = 512
 
-// DeliverAnswers gives each answer whose tag is a *Call to its session. Then it writes the answers of those
+// DeliverResponses gives each answer whose tag is a *Call to its session. Then it writes the answers of those
 // at rest, and wakes the writers of the others. It runs on the loop's goroutine and does not block.
-func DeliverAnswers(answers []replica.Answer) {
+func DeliverResponses(answers []replica.Response) {
 	var touched *session
 	for i := range answers {
 		c, ok := answers[i].Tag.(*Call)
@@ -159,14 +159,14 @@ func DeliverAnswers(answers []replica.Answer) {
 }
 
 // settle notes the answer to a call, on the loop's goroutine.
-func (s *session) settle(c *Call, a replica.Answer) {
+func (s *session) settle(c *Call, a replica.Response) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.settleLocked(c, a)
 }
 
 // settleLocked is settle with mu held.
-func (s *session) settleLocked(c *Call, a replica.Answer) {
+func (s *session) settleLocked(c *Call, a replica.Response) {
 	c.answer = a
 	c.done = true
 	switch {

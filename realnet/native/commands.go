@@ -55,7 +55,7 @@ func (s *session) handleCommand(r *wire.Request) bool {
 	return true
 }
 
-func (v *Service) whoMaster() command.Option {
+func (v *Server) whoMaster() command.Option {
 	st := v.backend.Status()
 	if v.serving() || v.cfg.ReadOnly || AwaitsReelection(&st) {
 		return command.Some([]byte(v.cfg.Name))
@@ -66,14 +66,14 @@ func (v *Service) whoMaster() command.Option {
 	return command.None
 }
 
-func (v *Service) progressPossible() bool {
+func (v *Server) progressPossible() bool {
 	st := v.backend.Status()
 	return AwaitsReelection(&st) || st.Applied > 0 && v.backend.Clock() < st.Protocol.ProgressUntil
 }
 
 // currentState names the node's state with the words that Arakoon's own tests and tools look for.
 // There a slave is steady unless it catches up or campaigns, also while it waits for a master.
-func (v *Service) currentState() string {
+func (v *Server) currentState() string {
 	st := v.backend.Status()
 	switch {
 	case v.serving():

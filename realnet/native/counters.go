@@ -193,7 +193,7 @@ func (t *counters) update(op wire.Op, value int, r command.Result, took time.Dur
 }
 
 // query counts a read; a GET that finds nothing doesn't count.
-func (t *counters) query(op wire.Op, a *command.Answer, took time.Duration) {
+func (t *counters) query(op wire.Op, a *command.QueryResult, took time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.count(op, a.Code)

@@ -6,7 +6,7 @@
 //	             |                                                     |
 //	             | reads: evaluated on a view from Backend.Reads       | chosen, applied
 //	socket <-----+                                                     v
-//	socket <-- writer <---------------------------------------- DeliverAnswers
+//	socket <-- writer <---------------------------------------- DeliverResponses
 //
 // The reader writes to the socket only when all earlier updates are answered, so answers keep the
 // order of their requests. Views are reference-counted and pin pages of the store; the reader
@@ -14,7 +14,7 @@
 //
 // Waking two goroutines costs more than a small request itself. So a session with nothing in its buffer
 // rests in an event loop, which serves small updates and reads of one key for many sessions at a time, and
-// DeliverAnswers writes to its socket directly. Whatever is large, refused, incomplete or has to wait wakes
+// DeliverResponses writes to its socket directly. Whatever is large, refused, incomplete or has to wait wakes
 // the session, and takes the way above.
 //
 // # Reading order

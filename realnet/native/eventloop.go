@@ -16,7 +16,7 @@ import (
 // has to be waited for, refused or read from disk. For any other request it wakes the session, whose reader
 // finds that request in the buffer.
 type eventLoop struct {
-	service *Service
+	service *Server
 	poller  *epoll.Poller
 
 	// mu is held for a whole round, and comes before any session's. It guards the readerState of the
@@ -27,7 +27,7 @@ type eventLoop struct {
 }
 
 // startEventLoops starts one for each processor; none where there is no epoll.
-func (v *Service) startEventLoops() {
+func (v *Server) startEventLoops() {
 	for range runtime.GOMAXPROCS(0) {
 		p, err := epoll.New()
 		if err != nil {
@@ -129,7 +129,7 @@ func (l *eventLoop) handleRead(s *session, r *wire.Request) bool {
 		return false
 	}
 	s.counters.query(r.Op, &a, time.Since(from))
-	s.replies = wire.AppendAnswer(s.replies, r.Op, a)
+	s.replies = wire.AppendQueryResult(s.replies, r.Op, a)
 	s.updateLead = max(s.updateLead-1, -maxLead)
 	return true
 }
@@ -138,7 +138,7 @@ func (l *eventLoop) handleRead(s *session, r *wire.Request) bool {
 var errNoView = &command.Error{Code: command.CodeNotMaster}
 
 // publishedViews returns the view for a read if it can be had without waiting, and else a refusal.
-func (v *Service) publishedViews(r *wire.Request) readViews {
+func (v *Server) publishedViews(r *wire.Request) readViews {
 	if v.needsLease(*r) {
 		if view, _, ok := v.backend.Reads().Serve(v.backend.Clock); ok {
 			return readViews{consistent: view.(*kvstore.View)}

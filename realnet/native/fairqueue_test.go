@@ -18,7 +18,7 @@ import (
 // Limit: updates under way
 func TestFairQueue_SmallUpdatesGoFirst(t *testing.T) {
 	const large, small = 7 << 20, 300
-	v := &Service{}
+	v := &Server{}
 	q := &v.fairQueue
 	require.NoError(t, q.enter(newSession(v, nil), large), "it is larger than the bound, and alone")
 	for range 40 {
@@ -36,7 +36,7 @@ func TestFairQueue_SmallUpdatesGoFirst(t *testing.T) {
 
 // A client that connects for each update could else keep all others waiting for ever.
 func TestFairQueue_LargeUpdatesDoNotStarve(t *testing.T) {
-	v := &Service{}
+	v := &Server{}
 	q := &v.fairQueue
 	require.NoError(t, q.enter(newSession(v, nil), maxCostInFlight))
 	much := q.join(newSession(v, nil), 10*maxCostInFlight)
@@ -60,7 +60,7 @@ func requireCome(t *testing.T, turn *waiter) {
 }
 
 func TestFairQueue_AClosedSessionLeavesTheQueue(t *testing.T) {
-	v := &Service{}
+	v := &Server{}
 	q := &v.fairQueue
 	require.NoError(t, q.enter(newSession(v, nil), maxCostInFlight))
 	gone := newSession(v, anyConn())
@@ -87,7 +87,7 @@ func (f *flood) CloseWrite() error { return nil }
 // A connection that is refused, and goes on sending, takes the processors from nobody: one at a time is
 // read out.
 func TestService_ReadsOutOneClientAtATime(t *testing.T) {
-	v := &Service{}
+	v := &Server{}
 	first := &flood{Conn: anyConn()}
 	v.linger(first)
 	require.Greater(t, first.read, 32<<20, "its last request may be as large as that")

@@ -43,7 +43,7 @@ func newHub(backend Backend) *hub {
 
 // Published tells the watchers that the Replica may have published something. The host's loop calls it
 // after each Flush. It never blocks, and does nothing if there are no watchers.
-func (v *Service) Published() {
+func (v *Server) Published() {
 	h := v.hub
 	if h.count.Load() == 0 {
 		return
@@ -137,7 +137,7 @@ type WatchStats struct {
 }
 
 // WatchStats describes the watchers as they are now.
-func (v *Service) WatchStats() WatchStats {
+func (v *Server) WatchStats() WatchStats {
 	kept := v.backend.History()
 	now := v.backend.Clock()
 	st := WatchStats{Limit: v.cfg.Limits.Watchers, KeptInstances: uint64(kept.Through - kept.Base), Stalled: v.stalledWatchers.Load()}

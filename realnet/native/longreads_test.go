@@ -19,8 +19,8 @@ import (
 // Limit: reads at a time that pass more than 1,000 entries
 func TestService_FewLongReadsAtATime(t *testing.T) {
 	d := newFakeBackend(t)
-	var v *Service
-	addr := d.serve(func(s *Service) { v = s })
+	var v *Server
+	addr := d.serve(func(s *Server) { v = s })
 	p, other := nettest.Connect(t, addr), nettest.Connect(t, addr)
 	var many command.Sequence
 	for i := range kvstore.LongWalk + 1 {
@@ -38,14 +38,14 @@ func TestService_FewLongReadsAtATime(t *testing.T) {
 	require.NoError(t, p.SetReadDeadline(time.Now().Add(50*time.Millisecond))) // no answer can come: not too short on a busy machine
 	_, err := p.Reader.Peek(1)
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "a long read was answered though there is no place for it")
-	require.NoError(t, p.SetReadDeadline(time.Now().Add(nettest.Patience)))
+	require.NoError(t, p.SetReadDeadline(time.Now().Add(nettest.Timeout)))
 	v.long.long.release()
 	require.Len(t, p.Receive(wire.OpRange).Keys, len(many.Updates))
 }
 
 // Clients that ask for everything hold up none that asks for some thousand keys.
 func TestQuota_VeryLongReadsHaveTheirOwnSlots(t *testing.T) {
-	v := &Service{long: newLongReads(), answerBudget: newBudget(largeAnswers)}
+	v := &Server{long: newLongReads(), answerBudget: newBudget(largeAnswers)}
 	all, some := quota{budget: v.answerBudget, session: newSession(v, nil)}, quota{budget: v.answerBudget, session: newSession(v, nil)}
 	pass := func(r *quota, entries int) {
 		for range entries {
@@ -67,8 +67,8 @@ func TestQuota_VeryLongReadsHaveTheirOwnSlots(t *testing.T) {
 // Limit: reads at a time that list more than 1,000 keys, or take more than 128 KiB to ask for
 func TestService_FewLargeReadsAtATime(t *testing.T) {
 	d := newFakeBackend(t)
-	var v *Service
-	addr := d.serve(func(s *Service) { v = s })
+	var v *Server
+	addr := d.serve(func(s *Server) { v = s })
 	p, other := nettest.Connect(t, addr), nettest.Connect(t, addr)
 	for range cap(v.long.large) {
 		v.long.large <- struct{}{}
@@ -79,7 +79,7 @@ func TestService_FewLargeReadsAtATime(t *testing.T) {
 	require.NoError(t, p.SetReadDeadline(time.Now().Add(50*time.Millisecond))) // no answer can come: not too short on a busy machine
 	_, err := p.Reader.Peek(1)
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "a large read was answered though there is no place for it")
-	require.NoError(t, p.SetReadDeadline(time.Now().Add(nettest.Patience)))
+	require.NoError(t, p.SetReadDeadline(time.Now().Add(nettest.Timeout)))
 	v.long.large.release()
 	require.Len(t, p.Receive(wire.OpMultiGetOption).Options, kvstore.LongWalk+1)
 	for range cap(v.long.large) - 1 {

@@ -50,7 +50,7 @@ func (s *session) maintain(r *wire.Request) bool {
 }
 
 // maintenanceRefusal says why this node doesn't carry out a command, in Arakoon's order; nil if it does.
-func (v *Service) maintenanceRefusal(r *wire.Request) error {
+func (v *Server) maintenanceRefusal(r *wire.Request) error {
 	switch {
 	case r.Op == wire.OpCollapseTLogs && r.Keep < 1:
 		return command.Errorf(command.CodeUnknownFailure, "%d is not acceptable", r.Keep)
@@ -68,7 +68,7 @@ func (v *Service) maintenanceRefusal(r *wire.Request) error {
 }
 
 // leadsOthersWithData reports whether this node is master, and another voter is no witness.
-func (v *Service) leadsOthersWithData() bool {
+func (v *Server) leadsOthersWithData() bool {
 	st := v.backend.Status()
 	return st.Role == core.RoleMaster && slices.ContainsFunc(st.Members.Voters, func(m core.Member) bool { return m.Name != v.cfg.Name && !m.Witness })
 }

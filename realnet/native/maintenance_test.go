@@ -77,8 +77,8 @@ func (c *maintenanceBackend) Backup(over <-chan struct{}) (int64, io.ReadCloser,
 	return int64(len(c.dump)), io.NopCloser(strings.NewReader(c.dump)), nil
 }
 
-func (c *maintenanceBackend) connect(edit func(v *Service)) *nettest.RawClient {
-	return nettest.Connect(c.t, c.fakeBackend.serve(func(v *Service) {
+func (c *maintenanceBackend) connect(edit func(v *Server)) *nettest.RawClient {
+	return nettest.Connect(c.t, c.fakeBackend.serve(func(v *Server) {
 		v.backend, v.cfg.Singleton = c, oneOfMany
 		if edit != nil {
 			edit(v)
@@ -88,7 +88,7 @@ func (c *maintenanceBackend) connect(edit func(v *Service)) *nettest.RawClient {
 
 // refusedWith sends a request on a connection of its own and wants a refusal that
 // closes it.
-func (c *maintenanceBackend) refusedWith(edit func(v *Service), request []byte, code command.Code, message string) {
+func (c *maintenanceBackend) refusedWith(edit func(v *Server), request []byte, code command.Code, message string) {
 	c.t.Helper()
 	p := c.connect(edit)
 	p.Send(request)
@@ -101,7 +101,7 @@ func TestMaintenance_Refuses(t *testing.T) {
 	c.refusedWith(nil, wire.AppendCopyDBToHead(nil, 0), command.CodeUnknownFailure, "tlogs_to_keep=0 is not acceptable")
 	for _, request := range [][]byte{wire.AppendCopyDBToHead(nil, 1), wire.AppendCommand(nil, wire.OpGetDB),
 		wire.AppendCommand(nil, wire.OpOptDB), wire.AppendCommand(nil, wire.OpDefragDB)} {
-		c.refusedWith(func(v *Service) { v.cfg.Witness = true }, request, command.CodeNotSupported, wire.MsgOnWitness)
+		c.refusedWith(func(v *Server) { v.cfg.Witness = true }, request, command.CodeNotSupported, wire.MsgOnWitness)
 	}
 	require.Empty(t, c.ordered, "nothing was done")
 }
@@ -200,7 +200,7 @@ func TestBackup_EndsWhenItsClientHasGone(t *testing.T) {
 		require.NoError(t, p.Close())
 		select {
 		case <-c.copying:
-		case <-time.After(nettest.Patience):
+		case <-time.After(nettest.Timeout):
 			t.Fatal("the copy is made for nobody")
 		}
 	}
@@ -209,8 +209,8 @@ func TestBackup_EndsWhenItsClientHasGone(t *testing.T) {
 // A client that is gone waits for nothing: its connection is the first to make way.
 func TestMaintenance_AWaitingConnectionCanBeEvicted(t *testing.T) {
 	c := newMaintenanceBackend(t)
-	var v *Service
-	p := c.connect(func(s *Service) { v = s; s.cfg.Limits.Connections = 1 })
+	var v *Server
+	p := c.connect(func(s *Server) { v = s; s.cfg.Limits.Connections = 1 })
 	p.Send(wire.AppendCommand(nil, wire.OpFlushStore))
 	<-c.ordered
 	require.NoError(t, p.Close())

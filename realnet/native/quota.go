@@ -85,7 +85,7 @@ func (r *quota) release() {
 }
 
 // query evaluates a query, or refuses it if it exceeds the quota.
-func (r *quota) query(v *kvstore.View, q command.Query) command.Answer {
+func (r *quota) query(v *kvstore.View, q command.Query) command.QueryResult {
 	a := v.QueryWithin(q, r.charge)
 	r.releaseSlot()
 	switch {

@@ -29,7 +29,7 @@ func TestQuota_BoundsAnswers(t *testing.T) {
 	v := d.view().(*kvstore.View)
 	defer v.Release()
 
-	r := quota{budget: newBudget(2 * largeAnswers), session: newSession(&Service{}, nil)}
+	r := quota{budget: newBudget(2 * largeAnswers), session: newSession(&Server{}, nil)}
 	require.Len(t, r.query(v, everything).Entries, 2)
 	require.Zero(t, r.reserved, "a small answer waits for nobody")
 	require.True(t, r.charge(largeAnswers-1000))
@@ -46,7 +46,7 @@ func anyConn() net.Conn {
 
 // idler returns a connection that holds something and has done nothing for long.
 func idler(t *testing.T, b *budget, bytes int) *session {
-	s := newSession(&Service{}, anyConn())
+	s := newSession(&Server{}, anyConn())
 	require.NoError(t, b.acquire(s, bytes))
 	h := b.reservations[s]
 	h.since = h.since.Add(-2 * answerPatience)
@@ -62,7 +62,7 @@ func TestBudget_ClosesTheLargestStalledConnection(t *testing.T) {
 	const all = 100 << 20
 	b := newBudget(all)
 	small, most, some := idler(t, b, smallAnswer), idler(t, b, all/2), idler(t, b, all/4)
-	busy := newSession(&Service{}, anyConn())
+	busy := newSession(&Server{}, anyConn())
 	require.NoError(t, b.acquire(busy, all-all/2-all/4-smallAnswer))
 	require.NoError(t, b.acquire(busy, 1000))
 	require.True(t, most.dead)
@@ -82,7 +82,7 @@ func TestBudget_ClosesTheLargestStalledConnection(t *testing.T) {
 //
 // Limit: answers to updates that wait for the ones before them
 func TestBudget_CountsAnswersThatWait(t *testing.T) {
-	v := &Service{backlogBudget: newBudget(10 << 20)}
+	v := &Server{backlogBudget: newBudget(10 << 20)}
 	v.cfg.Limits.SetDefaults()
 	s := newSession(v, anyConn())
 	answer := func() {
@@ -90,7 +90,7 @@ func TestBudget_CountsAnswersThatWait(t *testing.T) {
 		s.mu.Lock()
 		c.position = s.pipeline.Begin(c, false)
 		s.mu.Unlock()
-		DeliverAnswers([]replica.Answer{{Tag: c, Result: command.Result{Option: command.Some(make([]byte, 1<<20))}}})
+		DeliverResponses([]replica.Response{{Tag: c, Result: command.Result{Option: command.Some(make([]byte, 1<<20))}}})
 		require.Nil(t, c.Update, "the update is kept though it was executed")
 	}
 	for range 11 {
@@ -109,8 +109,8 @@ func TestBudget_CountsAnswersThatWait(t *testing.T) {
 //
 // Limit: what the system keeps of answers that a client doesn't take
 func TestService_TheSystemKeepsLittleOfAnswers(t *testing.T) {
-	var v *Service
-	addr := newFakeBackend(t).serve(func(s *Service) { v = s })
+	var v *Server
+	addr := newFakeBackend(t).serve(func(s *Server) { v = s })
 	nc, err := net.Dial("tcp", addr.String())
 	require.NoError(t, err)
 	defer func() { _ = nc.Close() }() // it says nothing

@@ -106,12 +106,12 @@ func (s *session) acquireViews(views *readViews, run []wire.Request) bool {
 }
 
 // needsLease reports whether a read must be linearizable.
-func (v *Service) needsLease(r wire.Request) bool {
+func (v *Server) needsLease(r wire.Request) bool {
 	return r.Consistency.Strictness == wire.Consistent && !v.cfg.ReadOnly
 }
 
 // evaluate evaluates one read.
-func (v *Service) evaluate(r *wire.Request, views *readViews, q *quota) command.Answer {
+func (v *Server) evaluate(r *wire.Request, views *readViews, q *quota) command.QueryResult {
 	view, refusal := v.viewFor(r, views)
 	if view == nil {
 		return command.Refused(refusal.Code, refusal.Message)
@@ -120,7 +120,7 @@ func (v *Service) evaluate(r *wire.Request, views *readViews, q *quota) command.
 }
 
 // viewFor returns the one of the views that a read is served from, or else why it is refused.
-func (v *Service) viewFor(r *wire.Request, views *readViews) (*kvstore.View, *command.Error) {
+func (v *Server) viewFor(r *wire.Request, views *readViews) (*kvstore.View, *command.Error) {
 	needsLease := v.needsLease(*r)
 	switch {
 	case views.refusal != nil && (needsLease || views.local == nil):
@@ -198,8 +198,8 @@ func (s *session) abandon(c *Call) {
 
 // appendAnswer adds an answer to s.replies, and flushes whenever they grow large. It calls writing
 // before each flush.
-func (s *session) appendAnswer(op wire.Op, a command.Answer, writing func()) bool {
-	s.replies = wire.StreamAnswer(s.replies, op, a, func(b []byte) []byte {
+func (s *session) appendAnswer(op wire.Op, a command.QueryResult, writing func()) bool {
+	s.replies = wire.StreamQueryResult(s.replies, op, a, func(b []byte) []byte {
 		writing()
 		s.replies = b
 		if !s.flushReplies() {
@@ -214,17 +214,17 @@ func (s *session) appendAnswer(op wire.Op, a command.Answer, writing func()) boo
 	return s.flushReplies()
 }
 
-// answerBuffers has the buffers for large answers. None is ever outgrown: wire.StreamAnswer adds at most
+// answerBuffers has the buffers for large answers. None is ever outgrown: wire.StreamQueryResult adds at most
 // keepBuffer bytes between two flushes.
 var answerBuffers = sync.Pool{New: func() any { return new([2*keepBuffer + minBuffer]byte) }}
 
 // sendAnswer writes s.replies and a large answer behind them, through a buffer that is used again.
-func (s *session) sendAnswer(op wire.Op, a command.Answer) bool {
+func (s *session) sendAnswer(op wire.Op, a command.QueryResult) bool {
 	buf := answerBuffers.Get().(*[2*keepBuffer + minBuffer]byte)
 	defer answerBuffers.Put(buf)
 	b := append(buf[:0], s.replies...)
 	s.replies = s.replies[:0]
-	b = wire.StreamAnswer(b, op, a, func(b []byte) []byte {
+	b = wire.StreamQueryResult(b, op, a, func(b []byte) []byte {
 		if !s.sendReplies(b) {
 			return nil
 		}

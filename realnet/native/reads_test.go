@@ -22,7 +22,7 @@ import (
 // byte of an answer is written.
 func TestService_GivesViewsBackBeforeItWrites(t *testing.T) {
 	near, far := net.Pipe()
-	v := &Service{}
+	v := &Server{}
 	v.cfg.Limits.SetDefaults()
 	s := newSession(v, near)
 	var released atomic.Bool
@@ -32,7 +32,7 @@ func TestService_GivesViewsBackBeforeItWrites(t *testing.T) {
 	}
 	done := make(chan bool, 1)
 	go func() {
-		ok := s.appendAnswer(wire.OpRangeEntries, command.Answer{Entries: entries}, func() { released.Store(true) }) && s.flushReplies()
+		ok := s.appendAnswer(wire.OpRangeEntries, command.QueryResult{Entries: entries}, func() { released.Store(true) }) && s.flushReplies()
 		_ = near.Close() // the reader below sees the end
 		done <- ok
 	}()
@@ -50,10 +50,10 @@ func TestService_GivesViewsBackBeforeItWrites(t *testing.T) {
 func TestService_GivesBackAViewThatNobodyWaitsFor(t *testing.T) {
 	store := kvstore.New(kvstore.Options{})
 	for _, first := range []string{"the answer", "the end"} {
-		s := newSession(&Service{}, nil)
+		s := newSession(&Server{}, nil)
 		c := &Call{session: s}
 		view := store.View().(*kvstore.View)
-		answer := func() { DeliverAnswers([]replica.Answer{{Tag: c, View: view}}) }
+		answer := func() { DeliverResponses([]replica.Response{{Tag: c, View: view}}) }
 		if first == "the answer" {
 			answer()
 			s.abandon(c)
@@ -68,12 +68,12 @@ func TestService_GivesBackAViewThatNobodyWaitsFor(t *testing.T) {
 // A client may ask for many large values at once: each is written before the next is added.
 func TestService_GathersNoLargeValues(t *testing.T) {
 	near, far := net.Pipe()
-	v := &Service{}
+	v := &Server{}
 	v.cfg.Limits.SetDefaults()
 	s := newSession(v, near)
 	go func() { _, _ = io.Copy(io.Discard, far) }()
 	for range 50 {
-		require.True(t, s.appendAnswer(wire.OpGet, command.Answer{Value: make([]byte, 1<<20)}, func() {}))
+		require.True(t, s.appendAnswer(wire.OpGet, command.QueryResult{Value: make([]byte, 1<<20)}, func() {}))
 		require.Less(t, cap(s.replies), 2<<20)
 	}
 	require.NoError(t, near.Close())
@@ -82,8 +82,8 @@ func TestService_GathersNoLargeValues(t *testing.T) {
 // A thousand clients may each send thousands of small reads at once.
 func TestService_ManySmallReadsTakeLittleMemory(t *testing.T) {
 	d := newFakeBackend(t)
-	var v *Service
-	p := nettest.Connect(t, d.serve(func(s *Service) { v = s }))
+	var v *Server
+	p := nettest.Connect(t, d.serve(func(s *Server) { v = s }))
 	const reads = 5000
 	p.Send(bytes.Repeat(nettest.Get("a"), reads))
 	for range reads {

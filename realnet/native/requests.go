@@ -62,7 +62,7 @@ func (s *session) callOf(r *wire.Request) *Call {
 
 // refusal says why this node doesn't take an update; nil if it does. The checks have Arakoon's order: the
 // value's size and the user functions' names, the master, the update's size.
-func (v *Service) refusal(u command.Update) error {
+func (v *Server) refusal(u command.Update) error {
 	if err := v.cfg.Functions.Check(u); err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func (s *session) reject(batch []*Call, err error) {
 	}
 	s.mu.Lock()
 	for _, c := range batch {
-		s.settleLocked(c, replica.Answer{Err: err})
+		s.settleLocked(c, replica.Response{Err: err})
 	}
 	s.mu.Unlock()
 	s.wakeWriter()
@@ -188,7 +188,7 @@ func (s *session) failWith(err error) bool {
 
 // checkMaster reports whether this node accepts updates and consistent reads. If not, it returns the
 // master's name.
-func (v *Service) checkMaster() (name string, ok bool) {
+func (v *Server) checkMaster() (name string, ok bool) {
 	if v.cfg.Singleton() {
 		return "", true
 	}
@@ -205,6 +205,6 @@ func (v *Service) checkMaster() (name string, ok bool) {
 
 // serving reports whether this node is the master and has a lease, at this
 // moment: the status is a little older.
-func (v *Service) serving() bool {
+func (v *Server) serving() bool {
 	return v.backend.Reads().Leased(v.backend.Clock)
 }

@@ -27,14 +27,14 @@ import (
 // port is a service under test, in clear text or with TLS.
 type port struct {
 	t         *testing.T
-	service   *Service
+	service   *Server
 	address   net.Addr
 	encrypted bool
 }
 
 func newPort(d *fakeBackend, encrypted bool) *port {
 	p := &port{t: d.t, encrypted: encrypted}
-	p.address = d.serve(func(v *Service) {
+	p.address = d.serve(func(v *Server) {
 		if p.service = v; encrypted {
 			v.listeners[0] = tls.NewListener(v.listeners[0], serverTLS(d.t))
 		}
@@ -133,7 +133,7 @@ func TestRest_TheReaderDoesNotOvertakeTheLoop(t *testing.T) {
 	d := newFakeBackend(t)
 	held := &heldRound{Backend: d.Backend, entered: make(chan struct{}), release: make(chan struct{})}
 	p := &port{t: t}
-	p.address = d.serve(func(v *Service) { p.service, v.backend = v, held })
+	p.address = d.serve(func(v *Server) { p.service, v.backend = v, held })
 	c, _ := p.connect()
 	second := nettest.Set("k", "second")
 	c.Send(nettest.Set("k", "first"), second[:5])
@@ -271,7 +271,7 @@ func TestRest_WhatTLSHasBufferedIsServed(t *testing.T) {
 	nc, err := tls.Dial("tcp", p.address.String(), &tls.Config{InsecureSkipVerify: true, DynamicRecordSizingDisabled: true})
 	require.NoError(t, err)
 	defer func() { _ = nc.Close() }()
-	require.NoError(t, nc.SetDeadline(time.Now().Add(nettest.Patience)))
+	require.NoError(t, nc.SetDeadline(time.Now().Add(nettest.Timeout)))
 	prologue := wire.AppendPrologue(nil, "ricky")
 	filler := nettest.Get(strings.Repeat("k", 2*minBuffer-len(prologue)-len(nettest.Get("")))) // fills the first buffer
 	_, err = nc.Write(slices.Concat(prologue, filler, nettest.Get("k")))

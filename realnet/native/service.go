@@ -44,7 +44,7 @@ type Config struct {
 // What Arakoon promises about one connection is kept with pipelining as well, by the
 // rules of connorder.Pipeline: requests are answered in order, a read sees exactly the
 // updates before it, and behind an answer that closes the connection nothing is executed.
-type Service struct {
+type Server struct {
 	backend       Backend
 	cfg           Config
 	warnings      *guard.Warnings
@@ -97,12 +97,12 @@ const operatorSlots = 32
 
 // New returns a Service for the given listeners. It accepts no connection before Start. Only connections
 // of epoll.Listen are served by event loops.
-func New(cfg Config, backend Backend, listeners []net.Listener) *Service {
-	return &Service{cfg: cfg, backend: backend, listeners: listeners, hub: newHub(backend)}
+func New(cfg Config, backend Backend, listeners []net.Listener) *Server {
+	return &Server{cfg: cfg, backend: backend, listeners: listeners, hub: newHub(backend)}
 }
 
 // Start begins to accept connections, and returns at once.
-func (v *Service) Start() {
+func (v *Server) Start() {
 	v.period.Store(&period{start: time.Now()})
 	v.sessions = map[*session]struct{}{}
 	v.requestBudget, v.answerBudget, v.backlogBudget = newBudget(v.cfg.Limits.Scale(largeRequests)), newBudget(v.cfg.Limits.Scale(largeAnswers)), newBudget(v.cfg.Limits.Scale(waitingAnswers))
@@ -122,11 +122,11 @@ func (v *Service) Start() {
 }
 
 // Admission returns the connection slots of all clients, once the Service has started.
-func (v *Service) Admission() *guard.Admission { return v.slots }
+func (v *Server) Admission() *guard.Admission { return v.slots }
 
 // Close ends all connections and waits for their goroutines. It comes after the
 // loop has ended, so nobody waits for an answer that could still come.
-func (v *Service) Close() {
+func (v *Server) Close() {
 	v.stopReports()
 	for _, l := range v.listeners {
 		_ = l.Close() // makes accept return
@@ -146,7 +146,7 @@ func (v *Service) Close() {
 	v.wg.Wait()
 }
 
-func (v *Service) accept(l net.Listener) {
+func (v *Server) accept(l net.Listener) {
 	for {
 		nc, err := l.Accept()
 		if err != nil {
@@ -164,7 +164,7 @@ func (v *Service) accept(l net.Listener) {
 }
 
 // startSession makes a session of a connection, or closes it.
-func (v *Service) startSession(nc net.Conn) {
+func (v *Server) startSession(nc net.Conn) {
 	s := newSession(v, nc)
 	s.forOperators = !v.slots.Acquire(s.slot, nc.RemoteAddr(), s.evict)
 	in := !s.forOperators || v.operatorSlots.Acquire(s.slot, nc.RemoteAddr(), s.evict)
@@ -181,7 +181,7 @@ func (v *Service) startSession(nc net.Conn) {
 }
 
 // assignLoop gives a session the event loop in which it rests, if it can. The caller holds mu.
-func (v *Service) assignLoop(s *session) {
+func (v *Server) assignLoop(s *session) {
 	s.socket = epoll.SocketOf(s.nc)
 	if s.socket == nil || s.forOperators {
 		return
@@ -194,7 +194,7 @@ func (v *Service) assignLoop(s *session) {
 	}
 }
 
-func (v *Service) forget(s *session) {
+func (v *Server) forget(s *session) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	delete(v.sessions, s)
@@ -204,7 +204,7 @@ func (v *Service) forget(s *session) {
 // linger closes a connection so that the client receives the last answer: a close with unread input
 // would make the kernel discard it. Only one connection at a time is drained beyond lingerBytes, so
 // that clients that keep sending can't keep the node busy.
-func (v *Service) linger(nc net.Conn) {
+func (v *Server) linger(nc net.Conn) {
 	if h, ok := nc.(interface{ CloseWrite() error }); ok && h.CloseWrite() == nil {
 		end := time.Now().Add(lingerTime)
 		_ = nc.SetReadDeadline(end) // an error shows at the read
@@ -215,7 +215,7 @@ func (v *Service) linger(nc net.Conn) {
 	_ = nc.Close() // nothing is left to be said
 }
 
-func (v *Service) drain(nc net.Conn, end time.Time) {
+func (v *Server) drain(nc net.Conn, end time.Time) {
 	if !v.drainMu.TryLock() {
 		time.Sleep(time.Until(end))
 		return

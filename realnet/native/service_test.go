@@ -55,7 +55,7 @@ func newFakeBackend(t *testing.T) *fakeBackend {
 
 // view asks the real server's loop for a view.
 func (d *fakeBackend) view() replica.View {
-	s := newSession(&Service{}, nil)
+	s := newSession(&Server{}, nil)
 	c := &Call{session: s}
 	require.NoError(d.t, d.Backend.Submit([]*Call{c}))
 	require.True(d.t, s.wait(func() bool { return c.done }))
@@ -125,18 +125,18 @@ func (d *fakeBackend) waitHeld(n int) []*Call {
 
 // answer answers held calls as the loop would.
 func (d *fakeBackend) answer(calls []*Call, err error) {
-	var answers []replica.Answer
+	var answers []replica.Response
 	for _, c := range calls {
-		answers = append(answers, replica.Answer{Tag: c, Result: command.Result{}, Err: err})
+		answers = append(answers, replica.Response{Tag: c, Result: command.Result{}, Err: err})
 	}
 	d.mu.Lock()
 	d.done += len(calls)
 	d.mu.Unlock()
-	DeliverAnswers(answers)
+	DeliverResponses(answers)
 }
 
 // serve runs a service on the fakeBackend.
-func (d *fakeBackend) serve(edit func(v *Service)) net.Addr {
+func (d *fakeBackend) serve(edit func(v *Server)) net.Addr {
 	l := nettest.Listen(d.t, "127.0.0.1:0")
 	v := New(testConfig, d, []net.Listener{epoll.Listen(l)})
 	v.cfg.Limits.SetDefaults()
@@ -277,7 +277,7 @@ func TestService_UserFunctionsHoldBackWhatFollows(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
 	boom := func(command.Tx, command.Option) (command.Option, error) { return command.None, nil }
-	addr := d.serve(func(v *Service) { v.cfg.Functions = command.Functions{"boom": boom} })
+	addr := d.serve(func(v *Server) { v.cfg.Functions = command.Functions{"boom": boom} })
 	nested := command.Sequence{Updates: []command.Update{command.Sequence{Updates: []command.Update{command.UserFunction{Name: "boom"}}}}}
 	failure := hex.EncodeToString(wire.AppendError(nil, command.CodeUserFunctionFailure, "boom"))
 	for n, behind := range [][]byte{nettest.Set("b", ""), nettest.Get("b"), wire.AppendCommand(nil, wire.OpWhoMaster)} {
@@ -296,7 +296,7 @@ func TestService_ARefusedCallNamesTheNode(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
 	nothing := func(command.Tx, command.Option) (command.Option, error) { return command.None, nil }
-	p := nettest.Connect(t, d.serve(func(v *Service) { v.cfg.Functions = command.Functions{"f": nothing} }))
+	p := nettest.Connect(t, d.serve(func(v *Server) { v.cfg.Functions = command.Functions{"f": nothing} }))
 	for k, c := range []struct {
 		err  error
 		says string
@@ -314,10 +314,10 @@ func TestService_ARefusedCallNamesTheNode(t *testing.T) {
 
 // A wait for the last answer to leave tells that it ends the connection.
 func TestService_TheEndIsKnownBeforeIdleness(t *testing.T) {
-	s := newSession(&Service{}, nil)
+	s := newSession(&Server{}, nil)
 	c := &Call{Update: []byte{1}, session: s, op: wire.OpSet}
 	c.position, s.queued = s.pipeline.Begin(c, false), 1
-	s.settle(c, replica.Answer{Err: replica.ErrNotMaster})
+	s.settle(c, replica.Response{Err: replica.ErrNotMaster})
 	s.written(s.popAnswered(nil))
 	require.False(t, s.waitIdle())
 }
@@ -335,8 +335,8 @@ func TestService_BusyIsSaid(t *testing.T) {
 func TestService_NothingOvertakesAFullMailbox(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
-	var v *Service
-	p := nettest.Connect(t, d.serve(func(s *Service) { v = s }))
+	var v *Server
+	p := nettest.Connect(t, d.serve(func(s *Server) { v = s }))
 	p.Send(nettest.Set("a", ""))
 	calls := d.waitHeld(1)
 	d.refuseWith(replica.ErrBusy)
@@ -369,7 +369,7 @@ func (s *session) waits() bool {
 func TestService_QueuePerConnectionIsBounded(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
-	p := nettest.Connect(t, d.serve(func(v *Service) { v.cfg.Limits.ConnRequests = 10 }))
+	p := nettest.Connect(t, d.serve(func(v *Server) { v.cfg.Limits.ConnRequests = 10 }))
 	var requests []byte
 	for range 35 {
 		requests = append(requests, nettest.Set("k", "v")...)
@@ -387,7 +387,7 @@ func TestService_QueuePerConnectionIsBounded(t *testing.T) {
 func TestService_BytesPerConnectionAreBounded(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
-	p := nettest.Connect(t, d.serve(func(v *Service) { v.cfg.Limits.ConnBytes = 3000 }))
+	p := nettest.Connect(t, d.serve(func(v *Server) { v.cfg.Limits.ConnBytes = 3000 }))
 	big := string(make([]byte, 1000))
 	p.Send(nettest.Set("a", big), nettest.Set("b", big), nettest.Set("c", big))
 	d.answer(d.waitHeld(2), nil)
@@ -400,8 +400,8 @@ func TestService_BytesPerConnectionAreBounded(t *testing.T) {
 // A client that takes nothing of its answer is disconnected.
 func TestService_SlowReadersAreDisconnected(t *testing.T) {
 	d := newFakeBackend(t)
-	var v *Service
-	addr := d.serve(func(s *Service) {
+	var v *Server
+	addr := d.serve(func(s *Server) {
 		v = s
 		s.cfg.Limits.ClientStallMS = 1000 // also bounds the write of the response to the SET
 	})
@@ -441,7 +441,7 @@ func TestService_LargeAnswersStream(t *testing.T) {
 func TestService_NotTheMaster(t *testing.T) {
 	const elsewhere, nobody = "04000000090000006172616b6f6f6e5f31", "04000000040000004e6f6e65"
 	d := newFakeBackend(t)
-	addr := d.serve(func(v *Service) { v.cfg.Singleton = oneOfMany })
+	addr := d.serve(func(v *Server) { v.cfg.Singleton = oneOfMany })
 	for _, tc := range []struct {
 		master  string
 		request []byte
@@ -477,16 +477,16 @@ func TestService_ReadsWaitForALease(t *testing.T) {
 	view := d.view()
 	d.hold = true
 	d.slave = &replica.Status{Name: "n0", Role: core.RoleMaster}
-	addr := d.serve(func(v *Service) { v.cfg.Singleton = oneOfMany })
+	addr := d.serve(func(v *Server) { v.cfg.Singleton = oneOfMany })
 	p := nettest.Connect(t, addr)
 	p.Send(nettest.Get("a"), nettest.Get("b"))
 	calls := d.waitHeld(1)
 	require.Nil(t, calls[0].Update, "a read, one for the run")
-	DeliverAnswers([]replica.Answer{{Tag: calls[0], View: view}})
+	DeliverResponses([]replica.Response{{Tag: calls[0], View: view}})
 	require.Equal(t, command.CodeNotFound, p.Receive(wire.OpGet).Err.Code)
 	require.Equal(t, command.CodeNotFound, p.Receive(wire.OpGet).Err.Code)
 	p.Send(nettest.Get("a"))
-	DeliverAnswers([]replica.Answer{{Tag: d.waitHeld(2)[1], Err: replica.ErrNotMaster}})
+	DeliverResponses([]replica.Response{{Tag: d.waitHeld(2)[1], Err: replica.ErrNotMaster}})
 	require.Equal(t, hex.EncodeToString(wire.AppendError(nil, command.CodeNotMaster, wire.MsgNotMaster)), p.ReadToEnd())
 }
 
@@ -536,7 +536,7 @@ func TestService_StrangersGetAHint(t *testing.T) {
 	} {
 		nc, err := net.Dial("tcp", addr.String())
 		require.NoError(t, err)
-		require.NoError(t, nc.SetDeadline(time.Now().Add(nettest.Patience)))
+		require.NoError(t, nc.SetDeadline(time.Now().Add(nettest.Timeout)))
 		_, err = nc.Write([]byte(in))
 		require.NoError(t, err)
 		b, err := io.ReadAll(nc)

@@ -16,7 +16,7 @@ import (
 // session is one client's connection. Its methods that handle requests return false when the
 // connection has ended or must end.
 type session struct {
-	service    *Service
+	service    *Server
 	nc         net.Conn
 	user       string // by its certificate; command.Anonymous without one
 	unverified error  // why the certificate that it has shown doesn't count; nil as a rule
@@ -35,7 +35,7 @@ type session struct {
 	readerState
 
 	// Owned by the loop's goroutine.
-	touched bool // in the list that DeliverAnswers makes
+	touched bool // in the list that DeliverResponses makes
 	next    *session
 
 	virtualFinish int // of its last updates in the fair queue; guarded by fairQueue.mu
@@ -74,7 +74,7 @@ type readerState struct {
 	servedAtRest int            // rounds of the event loop, in this rest
 }
 
-func newSession(v *Service, nc net.Conn) *session {
+func newSession(v *Server, nc net.Conn) *session {
 	s := &session{service: v, nc: nc, stall: time.Duration(v.cfg.Limits.ClientStallMS) * time.Millisecond,
 		slot: new(guard.Slot), wake: make(chan struct{}, 1), closed: make(chan struct{})}
 	c := tlslistener.Describe(nc)
@@ -118,7 +118,7 @@ func (s *session) evict() {
 // dropAnswers lets go of the answers that have not left, when the connection has ended.
 func (s *session) dropAnswers() {
 	s.mu.Lock()
-	for c := range s.pipeline.UnderWay {
+	for c := range s.pipeline.InFlight {
 		c.drop()
 	}
 	s.mu.Unlock()

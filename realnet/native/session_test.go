@@ -18,14 +18,14 @@ import (
 func TestService_EndsConnectionsThatSayNothing(t *testing.T) {
 	d := newFakeBackend(t)
 	// The limit must be long enough for the idle client's prologue to be read on a busy machine.
-	addr := d.serve(func(v *Service) { v.cfg.Limits.HandshakeMS = 2000 })
+	addr := d.serve(func(v *Server) { v.cfg.Limits.HandshakeMS = 2000 })
 	idle := nettest.Connect(t, addr) // sends the prologue, and then nothing for longer than the limit
 	silent := map[string]net.Conn{}
 	for what, begin := range map[string]string{"nothing": "", "half a hello": "\x00\x00\xff\xb1\x01"} { // any order
 		conn, err := net.Dial("tcp", addr.String())
 		require.NoError(t, err)
 		defer conn.Close()
-		require.NoError(t, conn.SetDeadline(time.Now().Add(nettest.Patience)))
+		require.NoError(t, conn.SetDeadline(time.Now().Add(nettest.Timeout)))
 		_, err = conn.Write([]byte(begin))
 		require.NoError(t, err)
 		silent[what] = conn
@@ -44,8 +44,8 @@ const tooMany = "fe00000010000000746f6f206d616e7920636c69656e7473"
 // Limit: clients' connections
 func TestService_IdleConnectionsMakeWay(t *testing.T) {
 	d := newFakeBackend(t)
-	var v *Service
-	addr := d.serve(func(s *Service) {
+	var v *Server
+	addr := d.serve(func(s *Server) {
 		v = s
 		s.cfg.Limits.Connections = 2
 	})
@@ -71,8 +71,8 @@ func TestService_IdleConnectionsMakeWay(t *testing.T) {
 func TestService_OperatorsGetInWhileAllSlotsAreBusy(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
-	var v *Service
-	addr := d.serve(func(s *Service) { v = s; s.cfg.Limits.Connections = 2 })
+	var v *Server
+	addr := d.serve(func(s *Server) { v = s; s.cfg.Limits.Connections = 2 })
 	busy := []*nettest.RawClient{nettest.Connect(t, addr), nettest.Connect(t, addr)}
 	for _, p := range busy {
 		p.Send(nettest.Set("k", "v"))
@@ -105,8 +105,8 @@ func TestService_OperatorsGetInWhileAllSlotsAreBusy(t *testing.T) {
 // A client that closes its side of the connection, or is cut off, keeps no place.
 func TestService_SlotsAreReleased(t *testing.T) {
 	d := newFakeBackend(t)
-	var v *Service
-	addr := d.serve(func(s *Service) { v = s })
+	var v *Server
+	addr := d.serve(func(s *Server) { v = s })
 	for range 20 {
 		p := nettest.Connect(t, addr)
 		p.Send(nettest.Get("nope"))
@@ -123,13 +123,13 @@ func TestService_SlotsAreReleased(t *testing.T) {
 }
 
 // operatorsIdle reports whether the node waits for the client of every operator's connection.
-func (v *Service) operatorsIdle() bool {
+func (v *Server) operatorsIdle() bool {
 	return !slices.ContainsFunc(v.openSessions(&counters{}), func(s *session) bool { return s.forOperators && s.slot.Busy() })
 }
 
 // The reader begins to wait for the client while the writer still writes the last answer.
 func TestService_ASlotIsIdleAfterItsLastAnswer(t *testing.T) {
-	s := newSession(&Service{}, nil)
+	s := newSession(&Server{}, nil)
 	s.queued, s.writing = 1, true
 	s.setReceiving(true)
 	s.written([]*Call{{}}, false)

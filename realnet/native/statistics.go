@@ -18,7 +18,7 @@ import (
 
 // total adds up what all sessions have counted, and returns how many are open. It does so
 // once for all requests that come meanwhile, and holds up no connection: anybody may ask at any rate.
-func (v *Service) total() (sum *counters, sessions int) {
+func (v *Server) total() (sum *counters, sessions int) {
 	type total struct {
 		sum      counters
 		sessions int
@@ -37,7 +37,7 @@ func (v *Service) total() (sum *counters, sessions int) {
 }
 
 // openSessions returns the sessions there are, and adds what all others have counted to past.
-func (v *Service) openSessions(past *counters) []*session {
+func (v *Server) openSessions(past *counters) []*session {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	past.merge(&v.endedCounters)
@@ -46,7 +46,7 @@ func (v *Service) openSessions(past *counters) []*session {
 
 // statistics is the answer to STATISTICS: thirty fields, in the order by which
 // some clients decode them.
-func (v *Service) statistics() wire.Field {
+func (v *Server) statistics() wire.Field {
 	sum, _ := v.total()
 	last, p := sum.last, v.period.Load()
 	if last.Before(p.start) {
@@ -73,7 +73,7 @@ func (v *Service) statistics() wire.Field {
 }
 
 // nodeIs lists how far the nodes are. A node that is alone lists nobody, as in Arakoon.
-func (v *Service) nodeIs(heard []replica.NodeInstance) wire.Field {
+func (v *Server) nodeIs(heard []replica.NodeInstance) wire.Field {
 	var nodes []wire.Field
 	if len(heard) > 1 || !v.cfg.Singleton() {
 		for _, n := range heard {
@@ -90,7 +90,7 @@ type period struct {
 }
 
 // reportUntil ends a period after each Config.Reporting.
-func (v *Service) reportUntil(stop <-chan struct{}) {
+func (v *Server) reportUntil(stop <-chan struct{}) {
 	for due := time.Tick(v.cfg.Reporting); ; { // nil for 0
 		select {
 		case <-due:
@@ -102,7 +102,7 @@ func (v *Service) reportUntil(stop <-chan struct{}) {
 }
 
 // report logs the statistics and begins a new period.
-func (v *Service) report() {
+func (v *Server) report() {
 	v.cfg.Log.Info("stats", "node", v.cfg.Name, "figures", fieldText(v.statistics()))
 	for _, s := range v.openSessions(&counters{}) {
 		s.counters.beginPeriod()
@@ -154,7 +154,7 @@ type Stats struct {
 }
 
 // Stats adds up the counters of all sessions, open and ended.
-func (v *Service) Stats() Stats {
+func (v *Server) Stats() Stats {
 	sum, sessions := v.total()
 	stats := Stats{Sessions: sessions, Durations: map[wire.Op]metrics.Histogram{}, Requests: map[Outcome]uint64{}}
 	for kind, op := range timedOps {
@@ -172,7 +172,7 @@ func (v *Service) Stats() Stats {
 }
 
 // Totals returns the updates and the reads that all sessions have answered since the start.
-func (v *Service) Totals() (updates, reads metrics.Total) {
+func (v *Server) Totals() (updates, reads metrics.Total) {
 	sum, _ := v.total()
 	for kind := range sum.histograms {
 		switch kind {
@@ -188,4 +188,4 @@ func (v *Service) Totals() (updates, reads metrics.Total) {
 }
 
 // Slots returns the admission of the client port. It exists from Start on.
-func (v *Service) Slots() *guard.Admission { return v.slots }
+func (v *Server) Slots() *guard.Admission { return v.slots }

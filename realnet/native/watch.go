@@ -47,7 +47,7 @@ func (s *session) awaitEnd() {
 // admitWatcher moves the connection to the slots of watchers, so that these and other clients don't crowd
 // each other out.
 func (s *session) admitWatcher(r *wire.Request) (*watcher, error) {
-	from, err := watch.ParsePlace(r.Place)
+	from, err := watch.ParseResumeToken(r.Place)
 	if err != nil {
 		return nil, &command.Error{Code: command.CodeBadInput, Message: err.Error()}
 	}
@@ -99,7 +99,7 @@ func (s *session) write(b []byte) error {
 }
 
 // noteStall counts a watcher that is ended because it doesn't read.
-func (v *Service) noteStall(err error) {
+func (v *Server) noteStall(err error) {
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, syscall.ETIMEDOUT) {
 		v.stalledWatchers.Add(1)
 	}
@@ -108,7 +108,7 @@ func (v *Service) noteStall(err error) {
 // Watch serves a watch for another port, in the name of user. It calls deliver with the batches of each
 // message until that fails, ctx ends or the watch must end, and returns why: a *command.Error if the node
 // has ended it. It closes nc if the client holds memory that others need.
-func (v *Service) Watch(ctx context.Context, nc net.Conn, user, prefix string, from watch.Place, deliver func([]watch.Batch) error) error {
+func (v *Server) Watch(ctx context.Context, nc net.Conn, user, prefix string, from watch.ResumeToken, deliver func([]watch.Batch) error) error {
 	s := newSession(v, nc)
 	s.user = user
 	defer context.AfterFunc(ctx, s.kill)()

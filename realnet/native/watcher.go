@@ -47,7 +47,7 @@ type watcher struct {
 }
 
 // newWatcher returns a watcher, or why this node doesn't serve it.
-func (s *session) newWatcher(prefix string, from watch.Place) (*watcher, error) {
+func (s *session) newWatcher(prefix string, from watch.ResumeToken) (*watcher, error) {
 	v := s.service
 	if len(prefix) > wire.MaxWatchPrefix {
 		return nil, command.Errorf(command.CodeBadInput, "the prefix of a watch has %d bytes at most", wire.MaxWatchPrefix)

@@ -9,7 +9,7 @@ import (
 
 // Limit: messages to all watchers together
 func TestWatcher_ThoseThatHoldTheBudgetDelayNoChangesAndMakeWayForContent(t *testing.T) {
-	v := &Service{watchBudget: newWatchBudget(), long: newLongReads()}
+	v := &Server{watchBudget: newWatchBudget(), long: newLongReads()}
 	watcherOf := func() *watcher {
 		nc, _ := net.Pipe()
 		return &watcher{session: newSession(v, nc)}

@@ -32,7 +32,7 @@ func Connect(t *testing.T, addr net.Addr) *RawClient {
 // Begin is Connect on a connection that is open.
 func Begin(t *testing.T, nc net.Conn) *RawClient {
 	t.Cleanup(func() { _ = nc.Close() })
-	require.NoError(t, nc.SetDeadline(time.Now().Add(Patience)))
+	require.NoError(t, nc.SetDeadline(time.Now().Add(Timeout)))
 	p := &RawClient{Conn: nc, t: t, Reader: bufio.NewReader(nc)}
 	p.Send(wire.AppendPrologue(nil, "ricky"))
 	return p

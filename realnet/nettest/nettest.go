@@ -15,12 +15,12 @@ import (
 )
 
 // Patience is how long a condition may take to come true.
-const Patience = 20 * time.Second
+const Timeout = 20 * time.Second
 
 // Eventually waits for a condition, and prints what on failure.
 func Eventually(t *testing.T, what string, cond func() bool) {
 	t.Helper()
-	require.Eventually(t, cond, Patience, 2*time.Millisecond, what)
+	require.Eventually(t, cond, Timeout, 2*time.Millisecond, what)
 }
 
 // LogBuffer collects a log.

@@ -218,7 +218,7 @@ func dialRaw(t *testing.T, e *endpoint) net.Conn {
 	c, err := net.Dial("tcp", e.listeners[0].Addr().String())
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
-	require.NoError(t, c.SetDeadline(time.Now().Add(nettest.Patience)))
+	require.NoError(t, c.SetDeadline(time.Now().Add(nettest.Timeout)))
 	return c
 }
 

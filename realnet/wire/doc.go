@@ -14,7 +14,7 @@
 //	list T    := count i32, T ...   (the order of the elements differs, see below)
 //	consistency := 00 (consistent) | 01 (no guarantees) | 02 stamp i64 (at least)
 //
-// The way of an update (queries have AppendQuery and AppendAnswer):
+// The way of an update (queries have AppendQuery and AppendQueryResult):
 //
 //	client                     server
 //	AppendUpdate ── command ─► Scanner.Scan ─► DecodeRequest

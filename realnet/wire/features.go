@@ -2,7 +2,7 @@ package wire
 
 import "github.com/openvstorage/arakoon-go/kvstore/command"
 
-// These two commands are ours. No command carries a command.Revised.
+// These two commands are ours. No command carries a command.MVCCUpdate.
 //
 //	ENABLE_FEATURE  string: its name  ->  nothing
 //	LIST_FEATURES   consistency       ->  list of the names of those that are on

@@ -30,7 +30,7 @@ var ErrReply = errors.New("wire: malformed answer")
 //	VERSION                                             Version, Bytes
 //	WATCH                                               Count, the lease period in ms; Bytes
 //
-// Lists are in the order of command.Answer, not in that of the wire.
+// Lists are in the order of command.QueryResult, not in that of the wire.
 type Reply struct {
 	Err     *command.Error // nil: done
 	Bytes   []byte

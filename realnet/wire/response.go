@@ -29,7 +29,7 @@ func AppendResult(b []byte, op Op, r command.Result) []byte {
 	return StreamResult(b, op, r, noFlush)
 }
 
-// StreamResult appends as AppendResult does, and calls flush as StreamAnswer does.
+// StreamResult appends as AppendResult does, and calls flush as StreamQueryResult does.
 func StreamResult(b []byte, op Op, r command.Result, flush func([]byte) []byte) []byte {
 	if r.Code != command.CodeOK {
 		return AppendError(b, r.Code, r.Message)
@@ -45,21 +45,21 @@ func StreamResult(b []byte, op Op, r command.Result, flush func([]byte) []byte) 
 	}
 }
 
-// AppendAnswer appends the answer to the query op.
-func AppendAnswer(b []byte, op Op, a command.Answer) []byte {
-	return StreamAnswer(b, op, a, noFlush)
+// AppendQueryResult appends the answer to the query op.
+func AppendQueryResult(b []byte, op Op, a command.QueryResult) []byte {
+	return StreamQueryResult(b, op, a, noFlush)
 }
 
 // noFlush is the flush function that keeps the whole answer in the buffer.
 func noFlush(b []byte) []byte { return b }
 
-// flushBytes is how many bytes of an answer StreamAnswer gathers.
+// flushBytes is how many bytes of an answer StreamQueryResult gathers.
 const flushBytes = 64 << 10
 
-// StreamAnswer appends as AppendAnswer does, but calls flush whenever b has
+// StreamQueryResult appends as AppendQueryResult does, but calls flush whenever b has
 // grown large; flush returns the slice to go on with, or nil to give up. So an
 // answer of any size needs little memory.
-func StreamAnswer(b []byte, op Op, a command.Answer, flush func([]byte) []byte) []byte {
+func StreamQueryResult(b []byte, op Op, a command.QueryResult, flush func([]byte) []byte) []byte {
 	if a.Code != command.CodeOK {
 		return AppendError(b, a.Code, a.Message)
 	}

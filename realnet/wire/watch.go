@@ -4,7 +4,7 @@ import "time"
 
 // WATCH is ours, too. It is the last command on its connection, and has answers until one is a failure:
 //
-//	WATCH  string: prefix, string: a watch.Place as text  ->  i32: lease period in ms, string: a message; again and again
+//	WATCH  string: prefix, string: a watch.ResumeToken as text  ->  i32: lease period in ms, string: a message; again and again
 //
 // The messages are those of package watch. One comes at least once per lease period.
 

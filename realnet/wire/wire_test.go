@@ -117,30 +117,30 @@ func TestAnswersTravelByteForByte(t *testing.T) {
 	options := []command.Option{command.Some([]byte("10")), command.None, command.Some([]byte("2"))}
 	for _, tc := range []struct {
 		op   Op
-		a    command.Answer
+		a    command.QueryResult
 		wire string
 		want Reply
 	}{
-		{OpExists, command.Answer{Found: true}, "0000000001", Reply{Found: true}},
-		{OpGet, command.Answer{Value: []byte("v")}, "000000000100000076", Reply{Bytes: []byte("v")}},
+		{OpExists, command.QueryResult{Found: true}, "0000000001", Reply{Found: true}},
+		{OpGet, command.QueryResult{Value: []byte("v")}, "000000000100000076", Reply{Bytes: []byte("v")}},
 		{OpGet, command.Refused(command.CodeNotFound, "Not_found"), "05000000090000004e6f745f666f756e64",
 			Reply{Err: &command.Error{Code: command.CodeNotFound, Message: "Not_found"}}},
-		{OpGetKeyCount, command.Answer{Count: 6}, "000000000600000000000000", Reply{Count: 6}},
-		{OpRange, command.Answer{Keys: []string{"a", "b", "c"}}, "0000000003000000010000006301000000620100000061",
+		{OpGetKeyCount, command.QueryResult{Count: 6}, "000000000600000000000000", Reply{Count: 6}},
+		{OpRange, command.QueryResult{Keys: []string{"a", "b", "c"}}, "0000000003000000010000006301000000620100000061",
 			Reply{Keys: []string{"a", "b", "c"}}},
-		{OpPrefixKeys, command.Answer{Keys: []string{"pa", "pb"}}, "0000000002000000020000007062020000007061",
+		{OpPrefixKeys, command.QueryResult{Keys: []string{"pa", "pb"}}, "0000000002000000020000007062020000007061",
 			Reply{Keys: []string{"pa", "pb"}}},
-		{OpRangeEntries, command.Answer{Entries: entries}, "00000000020000000100000063010000003301000000620100000032",
+		{OpRangeEntries, command.QueryResult{Entries: entries}, "00000000020000000100000063010000003301000000620100000032",
 			Reply{Entries: entries}},
-		{OpRevRangeEntries, command.Answer{Entries: down}, "00000000020000000100000062010000003201000000630100000033",
+		{OpRevRangeEntries, command.QueryResult{Entries: down}, "00000000020000000100000062010000003201000000630100000033",
 			Reply{Entries: down}},
-		{OpMultiGet, command.Answer{Values: values}, "000000000300000001000000330100000032020000003130", Reply{Values: values}},
-		{OpMultiGetOption, command.Answer{Options: options}, "00000000030000000102000000313000010100000032", Reply{Options: options}},
-		{OpAssert, command.Answer{}, "00000000", Reply{}},
+		{OpMultiGet, command.QueryResult{Values: values}, "000000000300000001000000330100000032020000003130", Reply{Values: values}},
+		{OpMultiGetOption, command.QueryResult{Options: options}, "00000000030000000102000000313000010100000032", Reply{Options: options}},
+		{OpAssert, command.QueryResult{}, "00000000", Reply{}},
 		{OpAssertExists, command.Refused(command.CodeAssertionFailed, "bb"), "07000000020000006262",
 			Reply{Err: &command.Error{Code: command.CodeAssertionFailed, Message: "bb"}}},
 	} {
-		b := AppendAnswer(nil, tc.op, tc.a)
+		b := AppendQueryResult(nil, tc.op, tc.a)
 		require.Equal(t, tc.wire, hex.EncodeToString(b), "%v", tc.op)
 		require.Equal(t, tc.want, readReply(t, tc.op, b), "%v", tc.op)
 	}

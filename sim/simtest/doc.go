@@ -10,7 +10,7 @@
 // The function runs once per seed, each time against a new cluster: production's consensus, log, store
 // and client port, on simulated disks and links. The seed decides which nodes crash, which links break
 // and which answers get lost. A failure prints the seed, what the cluster did at that time, and the
-// command that replays it. docs/simtest.md is the guide; the folder examples has recipes.
+// command that replays it. docs/guides/simtest.md is the guide; the folder examples has recipes.
 //
 // # Three rules
 //

@@ -174,7 +174,7 @@ func (t *tap) answer(now int64, reply wire.Reply) {
 	default:
 		op.Unknown = false
 		op.Result = command.Result{Code: failure.Code, Message: failure.Message, Option: reply.Option, Count: int(reply.Count)}
-		op.Answer = command.Answer{Code: failure.Code, Message: failure.Message, Found: reply.Found, Count: reply.Count, Value: reply.Bytes,
+		op.Answer = command.QueryResult{Code: failure.Code, Message: failure.Message, Found: reply.Found, Count: reply.Count, Value: reply.Bytes,
 			Keys: reply.Keys, Values: reply.Values, Options: reply.Options, Entries: reply.Entries}
 	}
 }

@@ -41,7 +41,7 @@ type process struct {
 	node      *node
 	replica   *replica.Replica
 	store     *kvstore.Store
-	service   *native.Service
+	service   *native.Server
 	published replica.Freshness // as the service was last told
 
 	accepted chan net.Conn
@@ -88,14 +88,14 @@ func (c *Cluster) endProcess(n *node) {
 func (p *process) alive() bool { return p.node.Up && p.node.Replica == p.replica }
 
 // answered passes an answer of a node's Replica on to its service.
-func (c *Cluster) answered(n *cluster.Node, a replica.Answer) {
+func (c *Cluster) answered(n *cluster.Node, a replica.Response) {
 	p := c.nodes[n.Seat].process
 	c.wake(func() {
-		if callback, ordered := a.Tag.(func(replica.Answer)); ordered {
+		if callback, ordered := a.Tag.(func(replica.Response)); ordered {
 			callback(a)
 		} else if p.alive() { // else its disk can't be read any more
 			c.history.answering = a.Instance
-			native.DeliverAnswers([]replica.Answer{a})
+			native.DeliverResponses([]replica.Response{a})
 		}
 	})
 }
@@ -184,7 +184,7 @@ func (p *process) Backup(<-chan struct{}) (int64, io.ReadCloser, error) {
 }
 
 func (p *process) order(give cluster.Order, step func(replica.Progress), done func(error)) {
-	tag := func(a replica.Answer) {
+	tag := func(a replica.Response) {
 		if a.Progress == nil {
 			done(a.Err)
 		} else if step != nil {

@@ -180,7 +180,7 @@ func (m *managed) shortens(line string, k, files int) {
 	require.Eventually(m.t, func() bool {
 		code, out := m.call(line)
 		return code == 0 && out == "" && len(m.logFiles(k)) == files
-	}, nettest.Patience, 200*time.Millisecond, line)
+	}, nettest.Timeout, 200*time.Millisecond, line)
 }
 
 // awaitFollowing waits until a node is steady, and names n0 as the master.

@@ -109,11 +109,11 @@ func TestEveryVerbExplainsItself(t *testing.T) {
 	}
 }
 
-var rewrite = flag.Bool("rewrite", false, "rewrite docs/command-line.md from the code")
+var rewrite = flag.Bool("rewrite", false, "rewrite docs/reference/command-line.md from the code")
 
-// TestPageIsCurrent compares docs/command-line.md with the code.
+// TestPageIsCurrent compares docs/reference/command-line.md with the code.
 func TestPageIsCurrent(t *testing.T) {
-	const name = "../../../docs/command-line.md"
+	const name = "../../../docs/reference/command-line.md"
 	if *rewrite {
 		require.NoError(t, os.WriteFile(name, []byte(page()), 0o644))
 	}

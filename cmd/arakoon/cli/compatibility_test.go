@@ -98,7 +98,7 @@ from ` + "`cmd/arakoon/cli/judgements_test.go`" + `; after a change there: ` + "
 * **safer**: it is accepted, and something else happens, for the reason given.
 * **refused**: it isn't done, and a sentence says so. For an option of the file that is a warning, and the node starts.
 
-Files have Arakoon's names and places, and formats of their own: [its data is imported](operations.md#moving-from-the-ocaml-arakoon).
+Files have Arakoon's names and places, and formats of their own: [its data is imported](../guides/migration.md).
 `
 
 var compatibilityKinds = []struct{ kind, title string }{
@@ -106,7 +106,7 @@ var compatibilityKinds = []struct{ kind, title string }{
 	{"exit", "Exit codes"}, {"command", "Commands of the client port"}, {"statistic", "Statistics"},
 }
 
-// compatibilityPage is docs/compatibility.md.
+// compatibilityPage is docs/reference/compatibility.md.
 func compatibilityPage(t *testing.T, names map[string][]string) string {
 	summary, tables := "\n| | same | safer | refused |\n|---|---|---|---|\n", ""
 	total := map[verdict]int{}
@@ -151,7 +151,7 @@ func TestCompatibilityPageIsCompleteAndCurrent(t *testing.T) {
 			require.Subset(t, names[kind], strings.Fields(j.names))
 		}
 	}
-	const name = "../../../docs/compatibility.md"
+	const name = "../../../docs/reference/compatibility.md"
 	if *rewrite {
 		require.NoError(t, os.WriteFile(name, []byte(compatibilityPage(t, names)), 0o644))
 	}

@@ -142,7 +142,7 @@ func (m *managed) await(line, pattern string) {
 		code, out := m.call(line)
 		require.Zero(t, code, out)
 		require.Regexp(t, pattern, out)
-	}, nettest.Patience, 50*time.Millisecond, line)
+	}, nettest.Timeout, 50*time.Millisecond, line)
 }
 
 // fill sets so many keys, each in an instance of its own.

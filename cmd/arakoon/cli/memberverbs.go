@@ -116,9 +116,9 @@ digest agrees; then it votes. Clients other than the Go client need the new file
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if learner {
-				return a.changeMembers(cmd, core.Order{Verb: core.VerbAddLearner}, args)
+				return a.changeMembers(cmd, core.MemberRequest{Op: core.MemberOpAddLearner}, args)
 			}
-			return a.changeMembers(cmd, core.Order{Verb: core.VerbAdd}, args)
+			return a.changeMembers(cmd, core.MemberRequest{Op: core.MemberOpAdd}, args)
 		},
 	}
 	c.Flags().BoolVar(&learner, "learner", false, "they stay learners until they are promoted")
@@ -134,7 +134,7 @@ the add or replace back. When the command has ended well, the machine may be swi
 		Example: "  arakoon member remove arakoon_4",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.changeMembers(cmd, core.Order{Verb: core.VerbRemove}, args)
+			return a.changeMembers(cmd, core.MemberRequest{Op: core.MemberOpRemove}, args)
 		},
 	}
 }
@@ -151,7 +151,7 @@ voters stay three. When the command has ended well, the machine of OLD may be sw
 			if args[0] == args[1] {
 				return &usageError{"a new machine under the old name needs no command: stop the old one, and start the new one with empty directories"}
 			}
-			return a.changeMembers(cmd, core.Order{Verb: core.VerbReplace, Old: args[0]}, args[1:])
+			return a.changeMembers(cmd, core.MemberRequest{Op: core.MemberOpReplace, Old: args[0]}, args[1:])
 		},
 	}
 }
@@ -165,14 +165,14 @@ replaced earlier, and so doesn't get its vote back by itself.` + howOrdersEnd,
 		Example: "  arakoon member promote arakoon_5",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.changeMembers(cmd, core.Order{Verb: core.VerbPromote}, args)
+			return a.changeMembers(cmd, core.MemberRequest{Op: core.MemberOpPromote}, args)
 		},
 	}
 }
 
 // changeMembers gives an order for each of the named nodes in turn.
-func (a *app) changeMembers(cmd *cobra.Command, o core.Order, names []string) error {
-	file, newcomers, err := a.orderConfig(o.Verb, names)
+func (a *app) changeMembers(cmd *cobra.Command, o core.MemberRequest, names []string) error {
+	file, newcomers, err := a.orderConfig(o.Op, names)
 	if err != nil {
 		return err
 	}
@@ -203,7 +203,7 @@ func (a *app) changeMembers(cmd *cobra.Command, o core.Order, names []string) er
 	return nil
 }
 
-func (a *app) changeMember(ctx context.Context, c *members.Changer, o core.Order) error {
+func (a *app) changeMember(ctx context.Context, c *members.Changer, o core.MemberRequest) error {
 	was := c.Members()
 	if err := c.Do(ctx, o); err != nil || a.isJSON() {
 		return err
@@ -224,8 +224,8 @@ func withOtherOrders(err error, done, untouched []string) error {
 }
 
 // orderConfig returns the configuration, and the sections of the nodes that an order brings in.
-func (a *app) orderConfig(verb core.Verb, names []string) (file *config.Config, newcomers []*config.Node, err error) {
-	if file, err = a.clientConfig(); err != nil || verb == core.VerbRemove || verb == core.VerbPromote {
+func (a *app) orderConfig(verb core.MemberOp, names []string) (file *config.Config, newcomers []*config.Node, err error) {
+	if file, err = a.clientConfig(); err != nil || verb == core.MemberOpRemove || verb == core.MemberOpPromote {
 		return file, nil, err
 	}
 	if file.File == "" {

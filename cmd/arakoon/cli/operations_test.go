@@ -96,20 +96,20 @@ func TestOperations_ADeadDisk(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
 	m.powerOff("m11")
 	m.ok("m11", "rm -r data")
-	m.replay("A dead disk")
+	m.replay("Replace a failed disk")
 	m.survives("m12")
 }
 
 func TestOperations_AnotherAddress(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
-	m.replay("Another address")
+	m.replay("Change the address of a node")
 	m.ok("m11", "arakoon node checkpoint arakoon_1") // by the old file
 	m.survives("m12")
 }
 
 func TestOperations_MoreMembers(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
-	m.replay("More members")
+	m.replay("Add and remove members")
 	m.survives("m12")
 }
 
@@ -119,7 +119,7 @@ func TestOperations_ADatacentreMoved(t *testing.T) {
 		Replace(fileOf("quorum_rule = locality\ntlog_max_entries = 4\nlog_retention = 0\n", 0, 1, 2)))
 	m.ok("m10", `for n in 0 1 2; do until ! ls ../m1$n/data | grep -q '^001\.'; do
 		for i in 1 2 3 4; do arakoon set shape round || true; done; arakoon node collapse arakoon_$n --leave 1; done; done`)
-	m.replay("A datacentre moved")
+	m.replay("Move a datacentre")
 	m.ok("m10", `arakoon node status arakoon_5 -o json | grep '"installed":[1-9]'`)
 	m.survives("m11")
 	m.powerOff("m15")

@@ -19,7 +19,7 @@ values that aren't UTF-8 stand there as ` + "`key_base64`, `value_base64`" + `.
 Which cluster: ` + "`--config FILE`" + ` (or ` + "`ARAKOON_CONFIG`" + `), or ` + "`--cluster ID --endpoints NODE=HOST:PORT,...`" + `
 (or ` + "`ARAKOON_CLUSTER`, `ARAKOON_ENDPOINTS`" + `), or ` + "`cfg/arakoon.ini`" + `, where Arakoon looks, ` + "`/etc/arakoon.ini`" + `,
 or the file of a single node that ` + "`arakoon server`" + ` has started here.
-The user is that of the certificate that the file names, or ` + "`--tls-cert`" + `; see [security.md](security.md).
+The user is that of the certificate that the file names, or ` + "`--tls-cert`" + `; see [security.md](../operations/security.md).
 
 ## Exit codes
 
@@ -46,7 +46,7 @@ The user is that of the certificate that the file names, or ` + "`--tls-cert`" +
 ## Verbs
 `
 
-// page is docs/command-line.md.
+// page is docs/reference/command-line.md.
 func page() string {
 	var b strings.Builder
 	b.WriteString(pageHead)

@@ -13,23 +13,23 @@ func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
 	for n := range 3 {
 		m.ok(machineOf(n), "mkdir /var/lib/arakoon")
 	}
-	m.replay("Lock a new cluster")
+	m.replay("Enable TLS on a new cluster")
 	m.ok("m10", "mkdir old; cp /etc/arakoon-tls/* old")
 
-	m.replay("Roll a certificate")
+	m.replay("Rotate certificates")
 	require.Contains(t, m.exits(exitDenied, "m10", "until arakoon get colour --tls-cert old/admin.crt --timeout 1s 2>&1 | grep -q 'no connection'; do sleep 1; done; arakoon get colour --tls-cert old/admin.crt"),
 		"doesn't trust the CA of this side's certificate")
 
 	m.ok("m10", "cp -r /etc/arakoon-tls kept; sed 's,/arakoon-tls,/kept,' /etc/arakoon.ini > kept.ini; arakoon tls ca add --config kept.ini")
 	require.Contains(t, m.exits(exitFailure, "m10", "arakoon tls issue admin --force --config kept.ini"), "arakoon_1 doesn't trust the new CA yet")
 
-	m.replay("Give somebody read access")
+	m.replay("Grant read access")
 	for _, line := range []string{"master move arakoon_1", "member remove arakoon_2", "node backup arakoon_0 copy", "drop-master", "user add eve"} {
 		require.Contains(t, m.exits(exitDenied, "m10", "arakoon --tls-cert /etc/arakoon-tls/alice.crt "+line), "alice lacks the role")
 	}
 	m.ok("m11", "arakoon status; arakoon node health arakoon_1") // with the node's certificate, which is no user's
 	m.exits(exitDenied, "m11", "arakoon get colour")
-	m.replay("Let Prometheus in")
+	m.replay("Authenticate Prometheus")
 	requireShippedMetrics(t, m.ok("m10", "cat metrics; "+scrapeOthers))
 	m.restart("m12")
 	m.ok("m12", "until arakoon node health arakoon_2; do sleep 1; done")
@@ -40,7 +40,7 @@ func TestSecurity_ARunningCluster(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
 	require.Contains(t, m.ok("m10", "cp /etc/arakoon.ini clear.ini; arakoon status"), "\nclear text: whoever reaches a port")
 	m.ok("m10", `grep -q '"clear text: whoever reaches a port' /var/lib/arakoon/arakoon_0.log`)
-	m.replay("Lock a running cluster")
+	m.replay("Enable TLS on a running cluster")
 	for _, verb := range []string{"get colour", "status", "node health arakoon_0", "node checkpoint arakoon_0"} {
 		require.Contains(t, m.exits(exitDenied, "m10", "arakoon --config clear.ini "+verb), "the other side speaks TLS")
 	}

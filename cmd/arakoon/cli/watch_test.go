@@ -16,7 +16,7 @@ func TestWatch_TheProgramAndTheCommandOfItsPage(t *testing.T) {
 	m.boot(fileOf("", 0), 0)
 	m.give(fileOf("", 0), 1, 2)
 
-	page, err := os.ReadFile("../../../docs/watch.md")
+	page, err := os.ReadFile("../../../docs/guides/watch.md")
 	require.NoError(t, err)
 	_, program, _ := strings.Cut(string(page), "```go\n")
 	program, _, _ = strings.Cut(program, "```")

@@ -127,7 +127,7 @@ func TestEveryLimitHasItsTest(t *testing.T) {
 	require.Empty(t, checkLimitRows([]*source{page, test("keys")}))
 	found := checkLimitRows([]*source{page, test("values")})
 	require.Len(t, found, 2)
-	require.Contains(t, found[0].String(), "docs/operations.md:5: limits: no test goes beyond")
+	require.Contains(t, found[0].String(), "docs/reference/limits.md:5: limits: no test goes beyond")
 	require.Contains(t, found[1].String(), "core/a_test.go:3: limits: the table of limits")
 }
 

@@ -8,8 +8,8 @@ import (
 // The table of limits is in limitsPage, below limitsTitle. A test that goes one beyond a
 // limit has the comment limitMark and the row's first column.
 const (
-	limitsPage  = "docs/operations.md"
-	limitsTitle = "## Limits"
+	limitsPage  = "docs/reference/limits.md"
+	limitsTitle = "# Limits"
 	limitMark   = "// Limit: "
 )
 
@@ -36,7 +36,7 @@ func limitRows(s *source) map[string]finding {
 	rows := map[string]finding{}
 	inside := false
 	for i, line := range strings.Split(s.Text, "\n") {
-		if strings.HasPrefix(line, "## ") {
+		if strings.HasPrefix(line, "# ") {
 			inside = line == limitsTitle
 		}
 		cells := strings.Split(line, "|")

@@ -1,6 +1,6 @@
 // Package lessor is what the master does for the revised key space by its own clock: it answers
 // keep-alives, ends leases, and compacts history. It is pure logic, which the Replica drives as
-// [core.Duties], so both hosts run it.
+// [core.LeaderTasks], so both hosts run it.
 //
 // # Picture
 //

@@ -27,9 +27,9 @@ type LeaseStatus struct {
 	Revision  int64         // of the key space
 }
 
-// Keeper implements core.Duties for one store. Its Note methods belong to the apply job, all others to the
+// Keeper implements core.LeaderTasks for one store. Its Note methods belong to the apply job, all others to the
 // store's owner.
-type Keeper struct {
+type Lessor struct {
 	notes notes
 
 	ballot     core.Ballot
@@ -46,15 +46,15 @@ type notes struct {
 }
 
 // New returns the Keeper of an empty key space.
-func New(r Retention) *Keeper {
-	return &Keeper{leases: newLeases(), compaction: compaction{Retention: r.withDefaults()}}
+func New(r Retention) *Lessor {
+	return &Lessor{leases: newLeases(), compaction: compaction{Retention: r.withDefaults()}}
 }
 
 // NoteLease takes in a lease that was written; one without a Serial has ended.
-func (k *Keeper) NoteLease(l mvcc.Lease) { k.notes.leases.Set(l.ID, l) }
+func (k *Lessor) NoteLease(l mvcc.Lease) { k.notes.leases.Set(l.ID, l) }
 
 // NoteState takes in the key space after an instance that has changed it. It may fail with mvcc.ErrUnreadable.
-func (k *Keeper) NoteState(r mvcc.Reader) (err error) {
+func (k *Lessor) NoteState(r mvcc.Reader) (err error) {
 	n := &k.notes
 	maxBytes := k.compaction.Bytes
 	n.counters, err = mvcc.ReadCounters(r)
@@ -67,7 +67,7 @@ func (k *Keeper) NoteState(r mvcc.Reader) (err error) {
 
 // Load begins anew with a state that has not come by applying updates; r is nil if the feature is off.
 // Not during Apply. It may fail with mvcc.ErrUnreadable.
-func (k *Keeper) Load(r mvcc.Reader) error {
+func (k *Lessor) Load(r mvcc.Reader) error {
 	k.notes = notes{}
 	k.counters = mvcc.Counters{}
 	k.compaction.ages = nil
@@ -82,8 +82,8 @@ func (k *Keeper) Load(r mvcc.Reader) error {
 	return k.NoteState(r)
 }
 
-// Observe implements core.Duties.
-func (k *Keeper) Observe(now core.Time) {
+// Observe implements core.LeaderTasks.
+func (k *Lessor) Observe(now core.Time) {
 	if k.notes.counters.Revision == 0 {
 		return
 	}
@@ -100,10 +100,10 @@ func (k *Keeper) Observe(now core.Time) {
 }
 
 // Counters returns those of the key space at the last Observe; zero while the feature is off.
-func (k *Keeper) Counters() mvcc.Counters { return k.counters }
+func (k *Lessor) Counters() mvcc.Counters { return k.counters }
 
-// Lead implements core.Duties.
-func (k *Keeper) Lead(now core.Time, b core.Ballot) {
+// Lead implements core.LeaderTasks.
+func (k *Lessor) Lead(now core.Time, b core.Ballot) {
 	if b != k.ballot {
 		k.ballot = b
 		clear(k.leases.expiring) // each Expire of an earlier ballot is applied by now, or void
@@ -111,28 +111,28 @@ func (k *Keeper) Lead(now core.Time, b core.Ballot) {
 	k.leases.restart(now, k.counters.Clock)
 }
 
-// Due implements core.Duties.
-func (k *Keeper) Due() core.Time {
+// Due implements core.LeaderTasks.
+func (k *Lessor) Due() core.Time {
 	if k.counters.Restoring { // every update would be refused, and be due again
 		return core.Never
 	}
 	return min(k.leases.due(), k.compaction.due())
 }
 
-// Updates implements core.Duties.
-func (k *Keeper) Updates(now core.Time) (updates [][]byte) {
+// Updates implements core.LeaderTasks.
+func (k *Lessor) Updates(now core.Time) (updates [][]byte) {
 	requests := k.leases.requests(now, k.counters.Clock)
 	if now >= k.compaction.due() {
 		requests = append(requests, mvcc.Compact{Revision: k.compaction.target(now)})
 	}
 	for _, r := range requests {
-		updates = append(updates, command.Encode(command.Revised{Request: mvcc.Encode(r), Ballot: BallotBytes(k.ballot)}))
+		updates = append(updates, command.Encode(command.MVCCUpdate{Request: mvcc.Encode(r), Ballot: BallotBytes(k.ballot)}))
 	}
 	return updates
 }
 
-// Answer implements core.Duties. It panics at a question that is none of this package's.
-func (k *Keeper) Answer(now core.Time, question any) (answer any, ready bool) {
+// Answer implements core.LeaderTasks. It panics at a question that is none of this package's.
+func (k *Lessor) Answer(now core.Time, question any) (answer any, ready bool) {
 	q, keeps := question.(KeepAlive)
 	if !keeps {
 		q.ID = question.(TimeToLive).ID
@@ -147,7 +147,7 @@ func (k *Keeper) Answer(now core.Time, question any) (answer any, ready bool) {
 	return status, true
 }
 
-// BallotBytes returns a ballot as command.Revised has it.
+// BallotBytes returns a ballot as command.MVCCUpdate has it.
 func BallotBytes(b core.Ballot) string {
 	return string(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, b.Round), uint32(b.Member)))
 }

@@ -111,7 +111,7 @@ func (h *history) run() error {
 		}
 		for h.chance(60) && h.tree.Stats().Upkeep {
 			before := h.tree.Stats().FileBytes
-			if err := h.finish(h.tree.BeginUpkeep(), h.at); err != nil {
+			if err := h.finish(h.tree.BeginMaintenance(), h.at); err != nil {
 				return err
 			}
 			if h.tree.Stats().FileBytes < before {

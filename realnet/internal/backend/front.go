@@ -66,7 +66,7 @@ type Config struct {
 type Node interface {
 	// Ask runs give on the loop's goroutine, and done there too when the Replica answers the tag. Neither
 	// may block. After an error, which is replica.ErrBusy or says that the node has stopped, neither runs.
-	Ask(give func(r *replica.Replica, now core.Time, tag any), done func(replica.Answer)) error
+	Ask(give func(r *replica.Replica, now core.Time, tag any), done func(replica.Response)) error
 	// Admit returns why an update may never be executed, or nil.
 	Admit(update []byte) error
 	// Reads returns the published view and its lease.
@@ -81,8 +81,8 @@ type Node interface {
 	Policy() *auth.Policy
 	// PolicyPending reports whether those are too old to judge a local read by.
 	PolicyPending() bool
-	// FrontMembers lists voters and learners.
-	FrontMembers() []Member
+	// EtcdMembers lists voters and learners.
+	EtcdMembers() []Member
 }
 
 // Member is a node of the cluster.

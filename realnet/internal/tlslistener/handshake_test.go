@@ -25,7 +25,7 @@ func TestPort_ACallerThatHangsUpIsNoFailure(t *testing.T) {
 	conn, err := net.Dial("tcp", l.Addr().String())
 	require.NoError(t, err)
 	defer func() { _ = conn.Close() }()
-	require.NoError(t, conn.SetDeadline(time.Now().Add(nettest.Patience)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(nettest.Timeout)))
 	require.Error(t, tls.Client(leaving{conn.(*net.TCPConn)}, d.TLS).Handshake())
 	_, err = io.ReadAll(conn) // until the port has ended the connection
 	require.NoError(t, err)

@@ -36,14 +36,14 @@ func smallPort(t *testing.T) (*Port, net.Listener, certs.Dialer) {
 
 // connect returns both ends of a connection that is let in.
 func connect(t *testing.T, l net.Listener, d certs.Dialer) (near net.Conn, far *Conn) {
-	ctx, cancel := context.WithTimeout(t.Context(), nettest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), nettest.Timeout)
 	defer cancel()
 	near, err := d.Dial(ctx, "n0", l.Addr().String())
 	require.NoError(t, err)
 	accepted, err := l.Accept()
 	require.NoError(t, err)
 	t.Cleanup(func() { _, _ = near.Close(), accepted.Close() })
-	require.NoError(t, near.SetDeadline(time.Now().Add(nettest.Patience)))
+	require.NoError(t, near.SetDeadline(time.Now().Add(nettest.Timeout)))
 	return near, accepted.(*Conn)
 }
 

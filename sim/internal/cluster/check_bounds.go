@@ -92,7 +92,7 @@ func atOnce(k replica.JobKind) int {
 	switch k {
 	case replica.JobRead:
 		return MaxJobs
-	case replica.JobUpkeep:
+	case replica.JobMaintenance:
 		return 2 // one is a look at the free space
 	default:
 		return 1

@@ -14,7 +14,7 @@ const MaxTended = 500
 // Tends judges how long a node looks after a log that doesn't change.
 func (n *Node) Tends(kind replica.JobKind) *oracle.Violation {
 	switch kind {
-	case replica.JobUpkeep:
+	case replica.JobMaintenance:
 		n.Tended++
 		if n.Tended == 1 {
 			files, _ := n.Disk.List(LogDir)

@@ -56,7 +56,7 @@ type Request struct {
 	Instance  core.Instance
 	result    command.Result
 	Applied   any // what the store gave for an update
-	Reply     command.Answer
+	Reply     command.QueryResult
 	Refused   string // why it was
 	forBuilds bool   // refused for the builds that nodes have
 	err       error  // that an order was answered with
@@ -382,7 +382,7 @@ func (n *Node) answered(r *Request) {
 }
 
 // Answer passes a replica's answer on to its client.
-func (n *Node) Answer(a *replica.Answer) {
+func (n *Node) Answer(a *replica.Response) {
 	r, own := a.Tag.(*Request)
 	if !own {
 		n.W.Script.Answered(n, *a)

@@ -25,7 +25,7 @@ func (j *RunningJob) String() string { return fmt.Sprintf("job %s #%d has run", 
 // Writes says which kinds of jobs write to the disk, and sync.
 func Writes(k replica.JobKind) bool {
 	switch k {
-	case replica.JobSync, replica.JobCheckpoint, replica.JobUpkeep, replica.JobImport:
+	case replica.JobSync, replica.JobCheckpoint, replica.JobMaintenance, replica.JobImport:
 		return true
 	case replica.JobApply, replica.JobRead, replica.JobExport:
 		return false
@@ -162,7 +162,7 @@ func crashIn(k replica.JobKind) config.Fault {
 	switch k {
 	case replica.JobCheckpoint:
 		return config.FaultCheckpoint
-	case replica.JobUpkeep:
+	case replica.JobMaintenance:
 		return config.FaultUpkeep
 	case replica.JobImport:
 		return config.FaultInstall

@@ -31,7 +31,7 @@ func (l *Liveness) unsettled() (lacks []string) {
 			lacks = append(lacks, n.Name()+" "+lack)
 		}
 	}
-	if o := w.Nemesis.Ordered; o != nil && (o.Verb == core.VerbRemove || w.Named(o.Node.Name).present()) {
+	if o := w.Nemesis.Ordered; o != nil && (o.Op == core.MemberOpRemove || w.Named(o.Node.Name).present()) {
 		lacks = append(lacks, fmt.Sprintf("the order to %s has not ended: %s", o, o.Said))
 	}
 	return lacks
@@ -66,7 +66,7 @@ func (l *Liveness) assist() {
 	}
 	for _, n := range w.Nodes {
 		if w.Nemesis.Ordered == nil && n.present() && n.Retired() {
-			w.ChangeMembers(n.Order(core.VerbPromote, nil))
+			w.ChangeMembers(n.Order(core.MemberOpPromote, nil))
 		}
 		if voting != 0 && !n.LeftOut && !n.Ledger.Votes() && (w.Opts.Voters()|n.listed|n.Voters())&voting == 0 {
 			w.Restart(n)

@@ -14,7 +14,7 @@ import (
 // MemberOrder is a change of members that an operator waits for. It is repeated, to any node that
 // takes itself for the master, until one says that it is done, or refuses it.
 type MemberOrder struct {
-	core.Order
+	core.MemberRequest
 	Back    int64  // the old machine is switched on again after so long; 0: it stays off
 	Done    bool   // a node has said so
 	Said    string // what it waits for, or why it was refused
@@ -22,22 +22,22 @@ type MemberOrder struct {
 	tries   int
 }
 
-var verbWords = map[core.Verb]string{ // never ranged over
-	core.VerbAdd: "add", core.VerbAddLearner: "add learner", core.VerbPromote: "promote", core.VerbReplace: "replace", core.VerbRemove: "remove"}
+var verbWords = map[core.MemberOp]string{ // never ranged over
+	core.MemberOpAdd: "add", core.MemberOpAddLearner: "add learner", core.MemberOpPromote: "promote", core.MemberOpReplace: "replace", core.MemberOpRemove: "remove"}
 
 func (o *MemberOrder) String() string {
 	if o.Old != "" {
 		return fmt.Sprintf("replace %s by %s", o.Old, o.Node.Name)
 	}
-	return verbWords[o.Verb] + " " + o.Node.Name
+	return verbWords[o.Op] + " " + o.Node.Name
 }
 
 // voters names the node that gets a vote by the order, and the one that has none after it; "": nobody.
 func (o *MemberOrder) voters() (in, out string) {
-	switch o.Verb {
-	case core.VerbRemove:
+	switch o.Op {
+	case core.MemberOpRemove:
 		return "", o.Node.Name
-	case core.VerbAddLearner:
+	case core.MemberOpAddLearner:
 		return "", ""
 	default:
 		return o.Node.Name, o.Old
@@ -48,9 +48,9 @@ func (o *MemberOrder) voters() (in, out string) {
 func (n *Node) Name() string { return config.NodeName(n.Seat) }
 
 // Order words an order about a node; old is the one that it replaces, else nil.
-func (n *Node) Order(verb core.Verb, old *Node) *MemberOrder {
+func (n *Node) Order(verb core.MemberOp, old *Node) *MemberOrder {
 	opts := &n.W.Opts
-	o := &MemberOrder{Order: core.Order{Verb: verb, Node: core.Member{Name: n.Name(), Datacentre: opts.Datacentre(n.Seat),
+	o := &MemberOrder{MemberRequest: core.MemberRequest{Op: verb, Node: core.Member{Name: n.Name(), Datacentre: opts.Datacentre(n.Seat),
 		Witness: opts.Witnesses.Has(n.Seat), Address: opts.Address(n.Seat, n.Moves)}}}
 	if old != nil {
 		o.Old = old.Name()
@@ -73,7 +73,7 @@ func (b *LossBudget) MayOrder(o *MemberOrder) bool {
 // ChangeMembers has the operator give an order. A machine that is to join is switched on first.
 func (w *World) ChangeMembers(o *MemberOrder) {
 	w.note(trace.Fault, int(config.SeatOf(o.Node.Name)), "an operator orders: %s", o)
-	if o.Verb != core.VerbRemove {
+	if o.Op != core.MemberOpRemove {
 		w.Named(o.Node.Name).switchOn()
 	}
 	w.Nemesis.Ordered = o
@@ -90,7 +90,7 @@ func (w *World) repeat(o *MemberOrder) {
 	for k := range w.Nodes {
 		if n := w.Nodes[(k+o.tries)%len(w.Nodes)]; n.Led && !o.waiting && w.Live.calm.since == 0 {
 			o.waiting = true
-			ask := func(r *replica.Replica, now core.Time, tag any) { r.ChangeMembers(now, o.Order, tag) }
+			ask := func(r *replica.Replica, now core.Time, tag any) { r.ChangeMembers(now, o.MemberRequest, tag) }
 			w.Give(n, ask, func(r *Request) { w.ordered(o, r) })
 		}
 	}

@@ -362,8 +362,8 @@ func (n *Node) emit(now core.Time, out *replica.Output) bool {
 	for _, j := range out.Jobs {
 		n.run(j)
 	}
-	for i := range out.Answers {
-		n.Answer(&out.Answers[i])
+	for i := range out.Responses {
+		n.Answer(&out.Responses[i])
 	}
 	n.setTimer(out.Wake)
 	return true

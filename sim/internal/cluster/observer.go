@@ -42,5 +42,5 @@ type script struct {
 	// Store changes the options of a store that is opened.
 	Store func(*kvstore.Options)
 	// Answered takes the answers to what was asked through Node.Call.
-	Answered func(*Node, replica.Answer)
+	Answered func(*Node, replica.Response)
 }

@@ -178,7 +178,7 @@ func (p *Pipe) answer() {
 // and will not be.
 func (p *Pipe) refuse() {
 	n := p.Node
-	for r := range p.line.UnderWay {
+	for r := range p.line.InFlight {
 		n.W.Watch.Hit(MarkRefusedBehind)
 		if r.Op.Update != nil && r.Outcome != NothingHappened && r.Taken > 0 {
 			n.W.Truth.submissions.Refused(r.Encoded)

@@ -14,30 +14,30 @@ import (
 // add gives a vote to a node that is no member.
 func add(w *cluster.World, n *cluster.Node, span int64) {
 	if in := first(w, n, isStranger); in != nil {
-		order(w, config.FaultAdd, in.Order(core.VerbAdd, nil), span)
+		order(w, config.FaultAdd, in.Order(core.MemberOpAdd, nil), span)
 	}
 }
 
 // replace gives a voter's place to a node that has none.
 func replace(w *cluster.World, n *cluster.Node, span int64) {
 	if in := first(w, n, func(n *cluster.Node) bool { return !isVoter(n) }); in != nil {
-		order(w, config.FaultReplace, in.Order(core.VerbReplace, first(w, n, isVoter)), span)
+		order(w, config.FaultReplace, in.Order(core.MemberOpReplace, first(w, n, isVoter)), span)
 	}
 }
 
 // remove takes a member away, also one that is still joining. A cluster stays within one voter of its first size.
 func remove(w *cluster.World, n *cluster.Node, span int64) {
 	if isLearner(n) || isVoter(n) && w.Voters().Len() >= w.Opts.Voters().Len() {
-		order(w, config.FaultRemove, n.Order(core.VerbRemove, nil), span)
+		order(w, config.FaultRemove, n.Order(core.MemberOpRemove, nil), span)
 	}
 }
 
 // promote gives a vote to a learner, or to a disk that was replaced; where there is none it adds a learner.
 func promote(w *cluster.World, n *cluster.Node, span int64) {
 	if in := first(w, n, func(n *cluster.Node) bool { return isLearner(n) || n.Retired() }); in != nil {
-		order(w, config.FaultPromote, in.Order(core.VerbPromote, nil), span)
+		order(w, config.FaultPromote, in.Order(core.MemberOpPromote, nil), span)
 	} else if in := first(w, n, isStranger); in != nil {
-		order(w, config.FaultPromote, in.Order(core.VerbAddLearner, nil), span)
+		order(w, config.FaultPromote, in.Order(core.MemberOpAddLearner, nil), span)
 	}
 }
 
@@ -45,7 +45,7 @@ func promote(w *cluster.World, n *cluster.Node, span int64) {
 // somebody switches the old machine on again.
 func order(w *cluster.World, class config.Fault, o *cluster.MemberOrder, span int64) {
 	under := w.Nemesis.Ordered
-	cancels := under != nil && under.Verb != o.Verb && o.Verb == core.VerbRemove && w.Truth.Ghost.Members().Joining == o.Node.Name
+	cancels := under != nil && under.Op != o.Op && o.Op == core.MemberOpRemove && w.Truth.Ghost.Members().Joining == o.Node.Name
 	if under != nil && !cancels || !w.Budget.MayOrder(o) {
 		return
 	}

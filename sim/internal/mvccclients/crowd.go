@@ -112,7 +112,7 @@ func (c *client) update(request mvcc.Request, done func(mvcc.Result)) {
 		return
 	}
 	c.submit(oracle.Enveloped(request), func(r *cluster.Request) {
-		result, err := kvstore.RevisedResultOf(r.Applied)
+		result, err := kvstore.MVCCResultOf(r.Applied)
 		if err != nil {
 			c.report(c.w.Nodes[r.Node], oracle.Violated("revised-answers", "%s failed: %v", revisions.Words(request), err))
 			return
@@ -130,7 +130,7 @@ func (c *client) read(p process, reader func(r mvcc.Reader, at core.Instance)) b
 	}
 	view := p.node.Machine.Newest()
 	defer view.Release()
-	r := view.Revised()
+	r := view.MVCC()
 	if r != nil {
 		reader(r, view.Applied())
 	}

@@ -21,7 +21,7 @@ func hears(batches ...watch.Batch) *Violation {
 
 // sets is a batch that sets keys to their names.
 func sets(i uint64, keys ...string) watch.Batch {
-	b := watch.Batch{Place: watch.Place{Instance: i}}
+	b := watch.Batch{Place: watch.ResumeToken{Instance: i}}
 	for _, key := range keys {
 		b.Changes = append(b.Changes, watch.Change{Kind: watch.Set, Key: key, Value: []byte(key)})
 	}

@@ -84,7 +84,7 @@ func (r *Reference) Scan(v *kvstore.View) (entries uint64, content kvstore.Diges
 // scanRevised returns the number and the digest of all entries of the revised key space's map, history
 // included, as bytes; nil while that is off.
 func scanRevised(v *kvstore.View) ([]byte, error) {
-	r := v.Revised()
+	r := v.MVCC()
 	if r == nil {
 		return nil, nil
 	}

@@ -38,7 +38,7 @@ func NewRevised(g *Ghost) *Revised {
 
 // Enveloped returns the update that carries a request through the log.
 func Enveloped(request mvcc.Request) command.Update {
-	return command.Revised{Request: mvcc.Encode(request)}
+	return command.MVCCUpdate{Request: mvcc.Encode(request)}
 }
 
 // Newest returns the model after all that is chosen.
@@ -63,7 +63,7 @@ func (r *Revised) apply(u command.Update) []revisedStep {
 	switch _, u := command.Caller(u); u := u.(type) {
 	case command.EnableFeature:
 		r.enabled = true
-	case command.Revised:
+	case command.MVCCUpdate:
 		if request, err := mvcc.Decode(u.Request); err == nil && r.enabled && (u.Ballot == "" || u.Ballot >= r.ballot) {
 			return []revisedStep{{string(u.Request), r.model.Apply(request)}}
 		}

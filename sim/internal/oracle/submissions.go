@@ -46,6 +46,6 @@ func (s *Submissions) Judge(chosen model.Chosen) *Violation {
 // isMastersOwn reports whether an update is one that a master proposes by its own clock.
 func isMastersOwn(encoded []byte) bool {
 	u, _ := command.Decode(encoded)
-	envelope, _ := u.(command.Revised)
+	envelope, _ := u.(command.MVCCUpdate)
 	return envelope.Ballot != ""
 }

@@ -77,7 +77,7 @@ func Undone(seat core.Seat, now, wake core.Time, again *replica.Output) *oracle.
 		return oracle.Violated("no-work-left", "n%d should have stopped in this turn, and would only when something else happens: %v", seat, again.Fatal)
 	case len(again.Jobs) > 0:
 		return oracle.Violated("no-work-left", "n%d should have begun a job in this turn, and would have waited %s with it: %v", seat, wake.Sub(now), again.Jobs[0].Kind)
-	case len(again.Answers) > 0:
+	case len(again.Responses) > 0:
 		return oracle.Violated("no-work-left", "n%d should have answered a client in this turn, and would have waited %s with it", seat, wake.Sub(now))
 	case len(again.Send) > 0:
 		return oracle.Violated("no-work-left", "n%d should have sent a message in this turn, and would have waited %s with it: %s", seat, wake.Sub(now), oracle.Describe(again.Send[0].Msg))

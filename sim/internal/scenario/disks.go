@@ -126,7 +126,7 @@ func playDiskReturns(s *sim.Stage) string {
 	if s.OK() && !n.Retired() {
 		s.Wrong("a disk that was replaced says: %v", s.Status(n).Vote)
 	}
-	change(s, n.Order(core.VerbPromote, nil))
+	change(s, n.Order(core.MemberOpPromote, nil))
 	votes(s, n)
 	return end(s, wr)
 }

@@ -63,7 +63,7 @@ func playReplace(s *sim.Stage) string {
 	for to := range s.Nodes {
 		s.Net.Extra[old.Seat][to] = s.Lease(1)
 	}
-	change(s, s.Nodes[3].Order(core.VerbReplace, old))
+	change(s, s.Nodes[3].Order(core.MemberOpReplace, old))
 	if goesOn(s, wr, "the old master is off") && (wr.Unknown > 0 || wr.Longest > s.Lease(10)) {
 		s.Wrong("%d outcomes are unknown, and updates paused for %s", wr.Unknown, cluster.Stamp(wr.Longest))
 	}
@@ -78,8 +78,8 @@ func playSleeper(s *sim.Stage) string {
 		return ""
 	}
 	s.Crash(sleeper)
-	change(s, s.Nodes[3].Order(core.VerbReplace, s.Nodes[1]))
-	change(s, s.Nodes[4].Order(core.VerbReplace, s.Nodes[2]))
+	change(s, s.Nodes[3].Order(core.MemberOpReplace, s.Nodes[1]))
+	change(s, s.Nodes[4].Order(core.MemberOpReplace, s.Nodes[2]))
 	s.Crash(s.Nodes[3])
 	s.Wait(40)
 	back := s.Now
@@ -101,7 +101,7 @@ func playPendingChange(s *sim.Stage) string {
 	old, blank := s.Others(m)[0], s.Others(m)[1]
 	s.Wait(30) // the logs no longer begin at the first instance
 	s.Net.Drop = holdBoundary(s, m)
-	o := s.Nodes[3].Order(core.VerbReplace, old)
+	o := s.Nodes[3].Order(core.MemberOpReplace, old)
 	s.ChangeMembers(o)
 	s.Until("a change that is chosen", 50, g.Changing)
 	s.Wait(2)
@@ -143,9 +143,9 @@ func playSiteMoved(s *sim.Stage) string {
 	}
 	s.Lose(west)
 	s.Order("waive dc1", cluster.Waive("dc1", true), 80)
-	change(s, north.Order(core.VerbReplace, west))
+	change(s, north.Order(core.MemberOpReplace, west))
 	waitsFor(s, wr, north)
-	change(s, west.Order(core.VerbReplace, north))
+	change(s, west.Order(core.MemberOpReplace, north))
 	goesOn(s, wr, "dc2 is switched off")
 	waitsFor(s, wr, west)
 	return end(s, wr)

@@ -20,10 +20,10 @@ func TestMembers_ANodeThatMissedItsRemovalIsAddedAgain(t *testing.T) {
 	s := stageWith(3, 1)
 	begin(s)
 	s.Crash(s.Nodes[0])
-	change(s, s.Nodes[3].Order(core.VerbReplace, s.Nodes[0]))
-	change(s, s.Nodes[1].Order(core.VerbRemove, nil))
-	change(s, s.Nodes[2].Order(core.VerbRemove, nil))
-	change(s, s.Nodes[0].Order(core.VerbAdd, nil))
+	change(s, s.Nodes[3].Order(core.MemberOpReplace, s.Nodes[0]))
+	change(s, s.Nodes[1].Order(core.MemberOpRemove, nil))
+	change(s, s.Nodes[2].Order(core.MemberOpRemove, nil))
+	change(s, s.Nodes[0].Order(core.MemberOpAdd, nil))
 	require.True(t, s.OK(), s.Trouble)
 }
 
@@ -35,7 +35,7 @@ func TestMembers_ADiskThatWasLostBeforeTheOrderGetsNoVote(t *testing.T) {
 	wr.Stopped = true
 	s.Wait(20)
 	s.Lose(spare)
-	o := spare.Order(core.VerbReplace, s.Nodes[0])
+	o := spare.Order(core.MemberOpReplace, s.Nodes[0])
 	s.ChangeMembers(o)
 	s.Wait(20)
 	s.ComeBack(spare)

@@ -17,8 +17,8 @@ type Watcher struct {
 	Fickle bool          // it pauses, loses messages and leaves nodes by chance
 	Prefer *cluster.Node // the node that it asks next; nil: any
 
-	Place                  watch.Place // of its last batch
-	Changes, Resets, Moves int         // so far
+	Place                  watch.ResumeToken // of its last batch
+	Changes, Resets, Moves int               // so far
 
 	crowd        *Crowd
 	name, prefix string
@@ -42,7 +42,7 @@ type connection struct {
 
 func newWatcher(c *Crowd, name, prefix string) *Watcher {
 	return &Watcher{crowd: c, name: name, prefix: prefix, dice: choice.NamedStream(c.w.Seed, name),
-		receiver: watch.NewReceiver(watch.Place{}), told: oracle.NewTold(c.effects, prefix)}
+		receiver: watch.NewReceiver(watch.ResumeToken{}), told: oracle.NewTold(c.effects, prefix)}
 }
 
 // Node returns the node that serves the watcher, or nil.

@@ -102,7 +102,7 @@ func (c *checker) predict(r *wire.Request) response {
 	if r.Consistency.Strictness != wire.AtLeast || r.Consistency.Stamp < futureStamp {
 		answer = c.model.Query(r.Query)
 	}
-	return response{data: string(wire.AppendAnswer(nil, r.Op, answer)), closed: answer.Code.Closes()}
+	return response{data: string(wire.AppendQueryResult(nil, r.Op, answer)), closed: answer.Code.Closes()}
 }
 
 func (c *checker) apply(u command.Update) command.Result {

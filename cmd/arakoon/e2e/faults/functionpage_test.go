@@ -15,7 +15,7 @@ import (
 )
 
 // functionsPage is the tutorial on user functions, relative to the root of the repository.
-const functionsPage = "docs/functions.md"
+const functionsPage = "docs/guides/user-functions.md"
 
 // codeBlock matches a fenced block of Go or shell code. A Go block names its file in its first
 // line. The groups are that file name, which is empty for shell code, and the code.

@@ -15,7 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
-// TestUserFunctionsWorkAsDocumented builds the code in docs/functions.md, adds one of its functions
+// TestUserFunctionsWorkAsDocumented builds the code in docs/guides/user-functions.md, adds one of its functions
 // to a running cluster while clients call it, and runs the tests that the page shows.
 func TestUserFunctionsWorkAsDocumented(t *testing.T) {
 	parallelIfShort(t)

@@ -81,7 +81,7 @@ func (h *history) recordUpdate(clientID int, call int64, update command.Update, 
 }
 
 // recordQuery records a read, unless err shows that the store did not respond to it.
-func (h *history) recordQuery(clientID int, call int64, query command.Query, answer command.Answer, err error) {
+func (h *history) recordQuery(clientID int, call int64, query command.Query, answer command.QueryResult, err error) {
 	if failure := storeError(err); failure != nil {
 		answer = command.Refused(failure.Code, failure.Message)
 	} else if err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// payment is the argument of the user functions in docs/functions.md.
+// payment is the argument of the user functions in docs/guides/user-functions.md.
 type payment struct {
 	From, To string
 	Amount   int

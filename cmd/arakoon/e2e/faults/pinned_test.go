@@ -133,7 +133,7 @@ func (p *pinnedReaders) receive(conn net.Conn, pending <-chan pendingRead, id in
 			p.load.counters.recordRead(read.counter, read.floor, value, "a reader pinned to the paused master")
 			continue
 		}
-		answer := command.Answer{Value: reply.Bytes}
+		answer := command.QueryResult{Value: reply.Bytes}
 		if reply.Err != nil {
 			answer = command.Refused(reply.Err.Code, reply.Err.Message)
 		}

@@ -124,7 +124,7 @@ func (s *scenario) finish(t *testing.T) {
 			call := h.now()
 			values, err := s.client.MultiGetOption(ctx, keys)
 			require.NoError(t, err)
-			h.recordQuery(-1, call, command.MultiGetOption{Keys: keys}, command.Answer{Options: values}, nil)
+			h.recordQuery(-1, call, command.MultiGetOption{Keys: keys}, command.QueryResult{Options: values}, nil)
 		}
 	}
 	for _, h := range s.load.histories {

@@ -309,11 +309,11 @@ func (w *worker) readSharedKeys(ctx context.Context) error {
 	call := h.now()
 	if w.rng.IntN(4) == 0 {
 		values, err := w.client.MultiGetOption(ctx, keys)
-		h.recordQuery(w.id, call, command.MultiGetOption{Keys: keys}, command.Answer{Options: values}, err)
+		h.recordQuery(w.id, call, command.MultiGetOption{Keys: keys}, command.QueryResult{Options: values}, err)
 		return err
 	}
 	value, err := w.client.Get(ctx, keys[0])
-	h.recordQuery(w.id, call, command.Get{Key: keys[0]}, command.Answer{Value: value}, err)
+	h.recordQuery(w.id, call, command.Get{Key: keys[0]}, command.QueryResult{Value: value}, err)
 	return err
 }
 

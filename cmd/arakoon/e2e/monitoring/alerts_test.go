@@ -120,7 +120,7 @@ func (p *prometheus) findFiring(ctx context.Context, rule, cluster string) (aler
 	return alert{}, fmt.Errorf("%s is not firing for %s of %s; active alerts: %v", rule, victim, cluster, active)
 }
 
-// rollingRestart restarts one node after the other, as docs/operations.md describes. It then waits
+// rollingRestart restarts one node after the other, as docs/operations/maintenance.md describes. It then waits
 // long enough for any pending alert to fire.
 func rollingRestart(c *target) error {
 	const operatorDelay = 3 * time.Second

@@ -187,11 +187,11 @@ func TestBBoltServerEncodesRangesLikeANode(t *testing.T) {
 	t.Cleanup(func() { assert.NoError(t, db.Close()) })
 
 	// The range spans both key prefixes.
-	var want command.Answer
+	var want command.QueryResult
 	for i := 48; i < 55; i++ {
 		want.Entries = append(want.Entries, command.Entry{Key: keys.Name(i), Value: keys.AppendValue(nil, uint64(i))})
 	}
 	got, err := appendRange(nil, db, command.RangeEntries{First: command.Including(keys.Name(48)), Max: 7})
 	require.NoError(t, err)
-	require.Equal(t, wire.AppendAnswer(nil, wire.OpRangeEntries, want), got)
+	require.Equal(t, wire.AppendQueryResult(nil, wire.OpRangeEntries, want), got)
 }

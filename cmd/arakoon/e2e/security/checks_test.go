@@ -20,7 +20,7 @@ import (
 const (
 	// maxGap is the longest time for which a well-behaved client may go unserved.
 	maxGap = lease
-	// maxMemory is store_cache plus the overhead stated in docs/configuration.md, plus a tenth
+	// maxMemory is store_cache plus the overhead stated in docs/reference/configuration.md, plus a tenth
 	// for memory that the Go runtime does not count.
 	maxMemory = (storeCache + 640<<20) * 11 / 10
 	// maxDisk allows for log_retention, the store, and one copy of the store.

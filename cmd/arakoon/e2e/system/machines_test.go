@@ -18,10 +18,10 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// The first example in docs/configuration.md works unchanged on three machines.
+// The first example in docs/reference/configuration.md works unchanged on three machines.
 func TestDocumentedConfigurationRunsOnThreeMachines(t *testing.T) {
 	block := regexp.MustCompile(`(?m)^    \[global\]\n(    .*\n|\n)+`).FindString(readDoc(t, "configuration.md"))
-	require.NotEmpty(t, block, "docs/configuration.md has no example")
+	require.NotEmpty(t, block, "docs/reference/configuration.md has no example")
 	text := regexp.MustCompile(`(?m)^    `).ReplaceAllString(block, "")
 	addresses := submatches(`(?m)^ip = (\S+)$`, text)
 	names := submatches(`(?m)^\[(arakoon_\d)\]$`, text)

@@ -93,9 +93,9 @@ func TestReceiveDiscardsEveryShape(t *testing.T) {
 			if q.Key == "no" {
 				return wire.AppendError(nil, command.CodeNotFound, "no")
 			}
-			return wire.AppendAnswer(nil, wire.OpGet, command.Answer{Value: bytes.Repeat([]byte("v"), 70_000)})
+			return wire.AppendQueryResult(nil, wire.OpGet, command.QueryResult{Value: bytes.Repeat([]byte("v"), 70_000)})
 		case command.RangeEntries:
-			return wire.AppendAnswer(nil, wire.OpRangeEntries, command.Answer{Entries: []command.Entry{{Key: "a", Value: []byte("b")}, {Key: "c"}}})
+			return wire.AppendQueryResult(nil, wire.OpRangeEntries, command.QueryResult{Entries: []command.Entry{{Key: "a", Value: []byte("b")}, {Key: "c"}}})
 		default:
 			return wire.AppendInt32(wire.AppendOK(nil), 5) // DELETE_PREFIX
 		}
@@ -299,9 +299,9 @@ func TestConnStoreDecodesResponses(t *testing.T) {
 			if q.Key != "a" {
 				return wire.AppendError(nil, command.CodeNotFound, q.Key)
 			}
-			return wire.AppendAnswer(nil, wire.OpGet, command.Answer{Value: stored[0].Value})
+			return wire.AppendQueryResult(nil, wire.OpGet, command.QueryResult{Value: stored[0].Value})
 		case command.RangeEntries:
-			return wire.AppendAnswer(nil, wire.OpRangeEntries, command.Answer{Entries: stored})
+			return wire.AppendQueryResult(nil, wire.OpRangeEntries, command.QueryResult{Entries: stored})
 		default:
 			return wire.AppendOK(nil)
 		}

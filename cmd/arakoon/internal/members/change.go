@@ -135,7 +135,7 @@ func noMaster(m *client.Membership) error {
 
 // Do gives an order to whichever node is master, until it is done or refused. If it gives up on
 // an order that may have been taken, the error is an *Unfinished.
-func (c *Changer) Do(ctx context.Context, o core.Order) error {
+func (c *Changer) Do(ctx context.Context, o core.MemberRequest) error {
 	if err := checkIsMember(&o, c.last); err != nil {
 		return err
 	}
@@ -160,13 +160,13 @@ func (c *Changer) Do(ctx context.Context, o core.Order) error {
 
 // checkIsMember refuses an order about a node that is no member. The master reports a repeated
 // removal of an unknown name as done, so after a typo the operator would switch off a voter.
-func checkIsMember(o *core.Order, ms *client.Membership) error {
+func checkIsMember(o *core.MemberRequest, ms *client.Membership) error {
 	switch name := o.Node.Name; {
-	case o.Verb == core.VerbReplace && ms.Find(o.Old) == nil:
+	case o.Op == core.MemberOpReplace && ms.Find(o.Old) == nil:
 		return refusal(o.Old + " is no member. Next: arakoon member ls")
-	case o.Verb == core.VerbRemove && ms.Find(name) == nil:
+	case o.Op == core.MemberOpRemove && ms.Find(name) == nil:
 		return refusal(name + " is no member. Next: arakoon member ls")
-	case o.Verb == core.VerbPromote && ms.Find(name) == nil:
+	case o.Op == core.MemberOpPromote && ms.Find(name) == nil:
 		return refusal(name + " is no member. Next: arakoon member add " + name)
 	}
 	return nil
@@ -174,7 +174,7 @@ func checkIsMember(o *core.Order, ms *client.Membership) error {
 
 // attempt is an order on its way.
 type attempt struct {
-	order        core.Order
+	order        core.MemberRequest
 	waitingFor   string    // for what, as last heard
 	lastAnswerAt time.Time // when a master last answered it
 	seenInLog    bool      // the log was seen to have it
@@ -256,7 +256,7 @@ func (c *Changer) reportWaiting(a *attempt, what string) {
 	}
 }
 
-func (c *Changer) post(ctx context.Context, o *core.Order) (state admin.OrderState, err error) {
+func (c *Changer) post(ctx context.Context, o *core.MemberRequest) (state admin.OrderState, err error) {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout) // a master that hangs will be replaced
 	defer cancel()
 	body, err := adminclient.Ask(ctx, c.File, http.MethodPost, c.master, admin.OrderPath(o))

@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	addB    = core.Order{Verb: core.VerbAdd, Node: core.Member{Name: "b"}}
+	addB    = core.MemberRequest{Op: core.MemberOpAdd, Node: core.Member{Name: "b"}}
 	alone   = led(voter("a"))
 	joining = led(voter("a"), client.Member{Name: "b", Joining: true})
 	joined  = led(voter("a"), voter("b"))

@@ -9,11 +9,11 @@ import (
 )
 
 // inForce reports whether the members are what an order asks for.
-func inForce(o *core.Order, ms *client.Membership) bool {
-	switch m := ms.Find(o.Node.Name); o.Verb {
-	case core.VerbRemove:
+func inForce(o *core.MemberRequest, ms *client.Membership) bool {
+	switch m := ms.Find(o.Node.Name); o.Op {
+	case core.MemberOpRemove:
 		return m == nil
-	case core.VerbAddLearner:
+	case core.MemberOpAddLearner:
 		return m != nil
 	default:
 		return m != nil && m.Voter && !m.Joining && (o.Old == o.Node.Name || ms.Find(o.Old) == nil)
@@ -21,12 +21,12 @@ func inForce(o *core.Order, ms *client.Membership) bool {
 }
 
 // underWay reports whether the log has an order, and the cluster will finish it by itself.
-func underWay(o *core.Order, ms *client.Membership) bool {
+func underWay(o *core.MemberRequest, ms *client.Membership) bool {
 	m, old := ms.Find(o.Node.Name), ms.Find(o.Old)
 	switch {
-	case m == nil || o.Verb == core.VerbAddLearner:
+	case m == nil || o.Op == core.MemberOpAddLearner:
 		return false
-	case o.Verb == core.VerbRemove:
+	case o.Op == core.MemberOpRemove:
 		return m.Leaving
 	default:
 		return m.Joining && (o.Old == "" || old != nil && old.Leaving)
@@ -35,7 +35,7 @@ func underWay(o *core.Order, ms *client.Membership) bool {
 
 // Unfinished is an order that the command no longer waits for, and that may still be carried out.
 type Unfinished struct {
-	Order      core.Order
+	Order      core.MemberRequest
 	WaitingFor string // for what, as last heard
 	Cause      error
 }
@@ -48,7 +48,7 @@ func (u *Unfinished) Error() string {
 		text += fmt.Sprintf(" (%s: %s)", name, u.WaitingFor)
 	}
 	text += ". If the log has it, the cluster finishes it by itself: switch no machine off. Next: arakoon member ls; the same command waits again"
-	if u.Order.Verb == core.VerbAdd || u.Order.Verb == core.VerbReplace {
+	if u.Order.Op == core.MemberOpAdd || u.Order.Op == core.MemberOpReplace {
 		text += "; while " + name + " is a learner, arakoon member remove " + name + " takes it back"
 	}
 	return text
@@ -66,18 +66,18 @@ func Count(ms *client.Membership) string {
 }
 
 // Outcome says what an order that is done has changed, a sentence per line.
-func Outcome(o *core.Order, was, is *client.Membership) []string {
+func Outcome(o *core.MemberRequest, was, is *client.Membership) []string {
 	name := o.Node.Name
 	since := fmt.Sprintf("since instance %d: a majority is %d of %d", is.Epoch, is.Needed, is.Voters)
 	lines := []string{name + " votes " + since}
 	off := o.Old
 	switch m := was.Find(name); {
-	case o.Verb == core.VerbAddLearner:
+	case o.Op == core.MemberOpAddLearner:
 		return []string{name + " is a learner: it follows the log, and votes after arakoon member promote " + name}
-	case o.Verb == core.VerbRemove && m != nil && m.Voter:
+	case o.Op == core.MemberOpRemove && m != nil && m.Voter:
 		lines = []string{name + " votes no more " + since}
 		off = name
-	case o.Verb == core.VerbRemove:
+	case o.Op == core.MemberOpRemove:
 		lines = []string{name + " is no learner any more"}
 		off = name
 	}
@@ -85,7 +85,7 @@ func Outcome(o *core.Order, was, is *client.Membership) []string {
 		lines = slices.Concat(lines, onlyIn(was, is, "no voter is in %s any more: updates don't wait for it"),
 			onlyIn(is, was, "%s counts from now on: updates wait for it"))
 	}
-	if o.Verb == core.VerbRemove && is.Voters < min(was.Voters, 3) {
+	if o.Op == core.MemberOpRemove && is.Voters < min(was.Voters, 3) {
 		lines = append(lines, "with fewer than three voters any failure stops the cluster, and a lost disk ends it: arakoon member add")
 	}
 	if off != "" && is.Find(off) == nil {

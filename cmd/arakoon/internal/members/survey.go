@@ -25,7 +25,7 @@ const (
 )
 
 // ErrOldBuild says that a node doesn't know the question for the members.
-var ErrOldBuild = errors.New(`it runs an older build, which knows no changes of members. Next: replace its binary, see "A new version of the software" in docs/operations.md`)
+var ErrOldBuild = errors.New(`it runs an older build, which knows no changes of members. Next: replace its binary, see "Rolling upgrades" in docs/operations/maintenance.md`)
 
 // Survey is what the nodes of a file, and the members that they named, say of the members.
 type Survey struct {

@@ -137,7 +137,7 @@ func (c *Content) apply(e *ocaml.Entry) error {
 		case errors.Is(err, errFailed):
 			c.Failed++
 		case err != nil:
-			return cmp.Or(c.state.err, fmt.Errorf("%v: instance %d %w; link the function (docs/functions.md), give a later store, or %s",
+			return cmp.Or(c.state.err, fmt.Errorf("%v: instance %d %w; link the function (docs/guides/user-functions.md), give a later store, or %s",
 				e.Place, e.Instance, err, saved(e.Instance-1)))
 		}
 	}

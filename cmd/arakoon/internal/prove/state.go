@@ -29,7 +29,7 @@ func (s *State) release() {
 
 // WalkRevised is the mvcc.Walk of the state's revised key space, which may be off.
 func (s *State) WalkRevised(visit func(key string, value []byte) bool) error {
-	r := s.view.Revised()
+	r := s.view.MVCC()
 	if r == nil {
 		return nil
 	}

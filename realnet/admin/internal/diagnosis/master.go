@@ -31,7 +31,7 @@ func noMaster(c *Cluster) []Finding {
 func (c *Cluster) wayToMajority() string {
 	missing := c.names(func(r *Report) bool { return r.Voter && !c.votes(r) && (!r.lacksVote() || r.Health().Damaged) })
 	if len(c.names(c.votes))+len(missing) < c.membership().Needed {
-		return `look for the disks that voted last (is one not mounted?); else see "A majority is lost" in docs/operations.md`
+		return `look for the disks that voted last (is one not mounted?); else see "Loss of a majority" in docs/operations/recovery.md`
 	}
 	return "bring back " + list(missing) + choose(missing, ", with its own disk", ", each with its own disk")
 }

@@ -60,7 +60,7 @@ func hanging(name string, h *client.Health) *Finding {
 }
 
 func damaged(name string, h *client.Health) *Finding {
-	return when(h.Damaged && !h.VoteLost, Warning, name+" has met damage in its files", `see "A store or a log is damaged" in docs/operations.md`)
+	return when(h.Damaged && !h.VoteLost, Warning, name+" has met damage in its files", `see "Damaged store or log" in docs/operations/recovery.md`)
 }
 
 func withoutVote(name string, h *client.Health) *Finding {

@@ -23,7 +23,7 @@ const (
 // View is the part of a kvstore.View that obeys its policy.
 type View interface {
 	Policy() *auth.Policy
-	QueryWithin(q command.Query, reserve func(bytes int) bool) command.Answer
+	QueryWithin(q command.Query, reserve func(bytes int) bool) command.QueryResult
 }
 
 // Request says which page is wanted.
@@ -124,7 +124,7 @@ func readRow(v View, user, key string) (Row, error) {
 	return row, err
 }
 
-func query(v View, user string, q command.Query, reserve func(bytes int) bool) (command.Answer, error) {
+func query(v View, user string, q command.Query, reserve func(bytes int) bool) (command.QueryResult, error) {
 	a := v.QueryWithin(command.QueryAs{User: user, Query: q}, reserve)
 	if a.Code != command.CodeOK {
 		return a, &command.Error{Code: a.Code, Message: a.Message}

@@ -17,7 +17,7 @@ type endless struct{ deleted, keyBytes, valueBytes int }
 
 func (endless) Policy() *auth.Policy { return nil }
 
-func (v endless) QueryWithin(q command.Query, reserve func(int) bool) (a command.Answer) {
+func (v endless) QueryWithin(q command.Query, reserve func(int) bool) (a command.QueryResult) {
 	_, q = command.QueryCaller(q)
 	r, isRange := q.(command.Range)
 	if !isRange && reserve(v.valueBytes) {

@@ -27,7 +27,7 @@ const echoEnv = "ARAKOON_BENCH_ECHO_SERVER"
 // The frames of the echo server have the same sizes as those of a read.
 var (
 	echoRequest  = wire.AppendQuery(nil, wire.Consistency{}, command.Get{Key: strings.Repeat("k", load.KeyBytes)})
-	echoResponse = wire.AppendAnswer(nil, wire.OpGet, command.Answer{Value: make([]byte, valueBytes)})
+	echoResponse = wire.AppendQueryResult(nil, wire.OpGet, command.QueryResult{Value: make([]byte, valueBytes)})
 )
 
 // startEcho starts a process that sends a fixed response to each request, with one goroutine per

@@ -1,7 +1,7 @@
 //go:build e2e
 
 // Package bench is "make bench". It compares the working tree with the real etcd and with an
-// earlier build, through the native protocol and through the etcd API. docs/performance.md describes
+// earlier build, through the native protocol and through the etcd API. docs/reference/performance.md describes
 // the method.
 //
 //	go test -C cmd/arakoon/e2e/etcd -tags e2e -run '^$' -bench . -benchtime 1x -timeout 1h ./bench
